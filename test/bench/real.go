@@ -62,7 +62,14 @@ func eachRealRow(s *stage, o options, do func(realRow, []*peer) error) error {
 // start replaces the running proxies by these.
 func (r realRow) start(s *stage, peers ...*peer) error {
 	s.peers, s.setting = peers, setting{}
-	return s.set(setting{name: r.name, threads: 1, files: r.files(), needs: []service{tlsECDSA}, environment: r.environment})
+	err := s.set(setting{name: r.name, threads: 1, files: r.files(), needs: []service{tlsECDSA}, environment: r.environment})
+	for _, p := range peers {
+		if err == nil && r.warm > 0 {
+			const length = 2 * time.Second
+			_, err = r.ask(s, p, float64(r.warm)/length.Seconds(), length)
+		}
+	}
+	return err
 }
 
 // runReal measures realistic sites over TLS at everyday rates.
@@ -113,7 +120,7 @@ func runReal(s *stage, o options, m *machine) error {
 		return err
 	}
 	m.end(others)
-	t.add("\nMedians of %d rounds of %v, for each request or message, with their middle half. Clients offer only X25519, unless a row names the group that each proxy has used.\n", o.rounds, o.length)
+	t.add("\nMedians of %d rounds of %v, for each request, message or page load, with their middle half. Clients offer only X25519, unless a row names the group that each proxy has used.\n", o.rounds, o.length)
 	return o.keep("real.md", "Real configurations", &t, m)
 }
 

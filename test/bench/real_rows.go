@@ -27,6 +27,7 @@ type realRow struct {
 	prepare   func(*realRow) error // It completes a row that takes long to make, and may be nil.
 
 	newRequest func() ([]byte, error) // If it is set, no proxy gets a request twice.
+	warm       int                    // So many requests precede the rounds.
 }
 
 // snippets go into the files of peers/real.
@@ -138,7 +139,7 @@ func productionRow() realRow {
 func realRows(dir string) []realRow {
 	upload, pushing := rowNamed("1 MB upload", 16).job(&peer{}, ""), loopback(messagesPort).String()
 	upload.Rate = 80
-	return append([]realRow{
+	return slices.Concat([]realRow{
 		{name: "a bare site", job: visits(1000, 2000, "/b2000"), sites: map[string]snippets{"skein": {}, "haproxy": {}, "nginx": {}}},
 		crawlerRow("150 names, as imported from `hdr_sub -i`", 150, 1),
 		mapRow(),
@@ -176,5 +177,5 @@ func realRows(dir string) []realRow {
 					fastcgi_pass unix:` + dir + `/fpm;
 				}`},
 		}},
-	}, handshakeRows()...)
+	}, assetRows(dir), handshakeRows())
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/zstd"
 )
 
@@ -92,6 +93,8 @@ func decoded(coding string, body []byte) ([]byte, error) {
 			return nil, err
 		}
 		return io.ReadAll(r)
+	case "br":
+		return io.ReadAll(brotli.NewReader(bytes.NewReader(body)))
 	case "zstd":
 		r, err := zstd.NewReader(bytes.NewReader(body))
 		if err != nil {
@@ -100,7 +103,7 @@ func decoded(coding string, body []byte) ([]byte, error) {
 		defer r.Close()
 		return io.ReadAll(r)
 	}
-	return nil, fmt.Errorf("the answer's coding is %q, want gzip or zstd", coding)
+	return nil, fmt.Errorf("the answer's coding is %q, want gzip, br or zstd", coding)
 }
 
 // checkStreams asks in HTTP/2, through net/http.

@@ -35,6 +35,11 @@ type Job struct {
 	// Pages are asked for over HTTP/2, at a PageTarget of ServeMessages.
 	Pages bool `json:"pages,omitempty"`
 
+	// With Site, the targets of Pages are those of AssetPath and its like, and Want is unused. With
+	// Together, all Requests are sent at once on one connection, and count as one.
+	Site     bool `json:"site,omitempty"`
+	Together bool `json:"together,omitempty"`
+
 	// Datagrams of Want bytes are under way on each flow of UDP. With Close, a flow has one.
 	Datagrams int `json:"datagrams,omitempty"`
 

@@ -39,6 +39,9 @@ func streamingServer() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/", pushMessages)
 	mux.HandleFunc(PagePath+"{size}/{pieces}/{pause}", servePage)
+	for _, prefix := range []string{AssetPath, DynamicPath, ScriptPath, ChangingPath} {
+		mux.HandleFunc(prefix, serveSite)
+	}
 	return mux
 }
 

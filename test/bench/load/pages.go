@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -62,8 +63,22 @@ func runPages(j Job) (Result, error) {
 	j.Conns *= j.Streams
 	return (&shaker{Job: j}).run(func() (bool, error) {
 		n := next.Add(1)
-		return false, askPage(conns[n%uint64(len(conns))], j, j.Requests[n%uint64(len(j.Requests))], upload)
+		conn := conns[n%uint64(len(conns))]
+		if j.Together {
+			return false, askTogether(conn, j)
+		}
+		return false, askPage(conn, j, j.Requests[n%uint64(len(j.Requests))], upload)
 	})
+}
+
+func askTogether(t *http.Transport, j Job) error {
+	errs := make([]error, len(j.Requests))
+	var all sync.WaitGroup
+	for i, head := range j.Requests {
+		all.Go(func() { errs[i] = askPage(t, j, head, nil) })
+	}
+	all.Wait()
+	return errors.Join(errs...)
 }
 
 func askPage(t *http.Transport, j Job, head, upload []byte) error {
@@ -82,12 +97,17 @@ func askPage(t *http.Transport, j Job, head, upload []byte) error {
 		return err
 	}
 	defer p.Body.Close()
+	want, coded := longestPage()[:j.Want], j.Coded
+	if j.Site {
+		serial, _ := strconv.Atoi(p.Header.Get(serialField)) // A file has none.
+		want, coded = siteContent(q.URL.Path, serial)
+	}
 	body, err := io.ReadAll(p.Body)
-	if err == nil && j.Coded {
+	if err == nil && coded {
 		body, err = decoded(p.Header.Get("Content-Encoding"), body)
 	}
-	if err == nil && (p.ProtoMajor != 2 || p.StatusCode != http.StatusOK || !bytes.Equal(body, longestPage()[:j.Want])) {
-		err = fmt.Errorf("got %s %s with %d bytes, want HTTP/2.0 200 with the text of %d", p.Proto, p.Status, len(body), j.Want)
+	if err == nil && (p.ProtoMajor != 2 || p.StatusCode != http.StatusOK || !bytes.Equal(body, want)) {
+		err = fmt.Errorf("got %s %s with %d bytes, want HTTP/2.0 200 with the text of %d", p.Proto, p.Status, len(body), len(want))
 	}
 	return err
 }
