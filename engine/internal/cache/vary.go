@@ -9,8 +9,12 @@ import (
 	"github.com/skeinlb/skein/engine/internal/message"
 )
 
-// Asked is a request as its server sees it.
+// Asked is a request as its server sees it. Only its method and its fields are set.
 type Asked struct{ *message.Request }
+
+func (q Asked) hasBody() bool {
+	return q.Header("content-length") != nil || q.Header("transfer-encoding") != nil
+}
 
 // fields returns the value of all fields of a name as one list (RFC 9110 5.3); nil: there is none.
 // A field that only some servers fold into the name, as X_Role into X-Role, is listed with its name.

@@ -75,7 +75,7 @@ func (g *Group) lendCached(x *Exchange, store *cache.Cache) *cached {
 // asked reads a request as its server would see it.
 func (k *cached) asked(text []byte) cache.Asked {
 	q := &k.x.g.asking
-	q.Parse(text, message.Any(text))
+	q.Split(text)
 	return cache.Asked{Request: q}
 }
 
