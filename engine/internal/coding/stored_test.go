@@ -37,3 +37,28 @@ func TestABodyStaysWholeWhenItsEncoderIsReclaimed(t *testing.T) {
 		}
 	}
 }
+
+// A client reads a stream up to the last flush, and must not need a byte beyond it.
+func TestAFlushOfAReclaimedEncoderReachesTheClient(t *testing.T) {
+	for _, c := range []Coding{Gzip, Zstd, Brotli} {
+		e := new(Pool).Reclaim(c, nil)
+		e.Encode([]byte("event"))
+		e.Flush()
+		waits := readFunc(func([]byte) (int, error) {
+			t.Errorf("%s: the decoder waits for more", c.Name())
+			return 0, io.EOF
+		})
+		r, err := codingtest.NewReader(string(c.Name()), io.MultiReader(bytes.NewReader(e.Out), waits))
+		got := make([]byte, len("event"))
+		if err == nil {
+			_, err = io.ReadFull(r, got)
+		}
+		if err != nil || string(got) != "event" {
+			t.Errorf("%s: got %q, %v", c.Name(), got, err)
+		}
+	}
+}
+
+type readFunc func([]byte) (int, error)
+
+func (f readFunc) Read(p []byte) (int, error) { return f(p) }
