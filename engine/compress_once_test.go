@@ -1,13 +1,20 @@
 package engine_test
 
 import (
+	"bufio"
 	"bytes"
+	"encoding/hex"
+	"fmt"
 	"io"
+	"math/rand/v2"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,6 +39,11 @@ func fetchScript(t *testing.T, r *kit.Rig, c *http.Client, method, path string, 
 	if err != nil {
 		t.Fatal(err)
 	}
+	return plainBody(t, p)
+}
+
+func plainBody(t *testing.T, p *http.Response) []byte {
+	t.Helper()
 	defer p.Body.Close()
 	plain, err := codingtest.NewReader(p.Header.Get("Content-Encoding"), p.Body)
 	if err != nil {
@@ -112,6 +124,73 @@ func TestAFileThatChangesWithTheSameSizeAndTimeIsCompressedAnew(t *testing.T) {
 				t.Fatalf("a range is %q", got)
 			}
 		}
+	}
+}
+
+// The body is the largest that is stored, and goes out in more pieces than one turn sends.
+func TestAClientOfHTTP10GetsALargeStoredBody(t *testing.T) {
+	noise := make([]byte, 2<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // It never fails.
+	want, root := hex.AppendEncode(nil, noise), kit.Www(t, "")
+	kit.Put(t, root, "a.txt", want)
+	r := kit.Start(t, engine.Options{}, func(port int) string {
+		return kit.FilesFrontend(port, root, "compression = [\"gzip\"]\ncache {}\n")
+	})
+	kit.WaitFor(t, "a use of the stored body", func() bool {
+		c, err := net.Dial("tcp", r.Addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		_ = c.SetDeadline(time.Now().Add(kit.ClientTimeout()))
+		fmt.Fprint(c, "GET /a.txt HTTP/1.0\r\nAccept-Encoding: gzip\r\n\r\n")
+		p, err := http.ReadResponse(bufio.NewReader(c), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := plainBody(t, p); !bytes.Equal(got, want) {
+			t.Fatalf("got %d other bytes", len(got))
+		}
+		return r.Engine.Stats().Compression.Reused > 0
+	})
+}
+
+// The server never pauses, but sends single bytes until the client has received one.
+func TestAStoredBodyIsNotHeldBackWhileItsServerTrickles(t *testing.T) {
+	const size = 4 << 20
+	var received atomic.Bool
+	body, trickled := bytes.Repeat(script(1<<10, never), size>>10), make(chan int, 1)
+	server := kit.ServeHTTP(t, func(w http.ResponseWriter, q *http.Request) {
+		w.Header().Set("Content-Type", "text/css")
+		w.Header().Set("Content-Length", strconv.Itoa(size))
+		at := 0
+		if q.URL.RawQuery != "" {
+			for ; at < size && !received.Load(); at++ {
+				_, _ = w.Write(body[at : at+1])
+				w.(http.Flusher).Flush()
+			}
+			trickled <- at
+		}
+		_, _ = w.Write(body[at:])
+	})
+	r := kit.Start(t, engine.Options{}, func(port int) string { return kit.Compressing(port, "", "", server) })
+	c := kit.PlainClient(t)
+	for range enoughToStore {
+		fetchScript(t, r, c, "GET", "/")
+	}
+	q := kit.Request(t, "GET", "http://"+r.Addr+"/?slowly", nil)
+	q.Header.Set("Accept-Encoding", "gzip")
+	p, err := c.Do(q)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Body.Close()
+	buffered := bufio.NewReader(p.Body)
+	_, err = buffered.Peek(1)
+	received.Store(true)
+	p.Body = io.NopCloser(buffered)
+	if err != nil || <-trickled == size || !bytes.Equal(plainBody(t, p), body) {
+		t.Errorf("the body was held back, or is wrong: %v", err)
 	}
 }
 

@@ -1,10 +1,6 @@
 package cache
 
-import (
-	"slices"
-
-	"github.com/skeinlb/skein/engine/internal/message"
-)
+import "github.com/skeinlb/skein/engine/internal/message"
 
 // Audience is for whom a response is marked. Of several marks, the greatest counts.
 type Audience uint8
@@ -16,24 +12,33 @@ const (
 	Personal          // only the client that has asked
 )
 
-// AudienceOf returns the mark that one field of a response sets.
-func AudienceOf(f message.Field) Audience {
-	fields := []message.Field{f}
-	switch {
-	case is(f.Name, "set-cookie"):
-		return Personal
-	case is(f.Name, "vary"):
-		varies := func(by string) bool { return names(fields, "vary", by) }
-		if slices.ContainsFunc([]string{"cookie", "authorization", "*"}, varies) {
+// AudienceOf returns the mark that the fields of a response set.
+func AudienceOf(fields []message.Field) Audience {
+	audience := Unmarked
+	for i := range fields {
+		switch f := &fields[i]; {
+		case is(f.Name, "set-cookie"):
 			return Personal
-		}
-	case is(f.Name, "cache-control"):
-		switch c := controlOf(fields); {
-		case c.Private, c.NoStore:
-			return Personal
-		case c.Public:
-			return Public
+		case string(f.Value) == "Accept-Encoding": // Every compressed response has this Vary.
+		case is(f.Name, "vary"), is(f.Name, "cache-control"):
+			audience = max(audience, audienceOfList(f))
 		}
 	}
-	return Unmarked
+	return audience
+}
+
+func audienceOfList(f *message.Field) Audience {
+	audience, varies := Unmarked, is(f.Name, "vary")
+	for list := f.Value; len(list) > 0; {
+		var word []byte
+		word, _, _, list = directive(list)
+		switch {
+		case varies && (is(word, "cookie") || is(word, "authorization") || is(word, "*")),
+			!varies && (is(word, "private") || is(word, "no-store")):
+			return Personal
+		case !varies && is(word, "public"):
+			audience = Public
+		}
+	}
+	return audience
 }

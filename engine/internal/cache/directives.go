@@ -2,6 +2,7 @@ package cache
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/skeinlb/skein/engine/internal/message"
 )
@@ -101,7 +102,7 @@ func seconds(b []byte) (int64, bool) {
 
 // directive takes the first element off a list: a name, and what stands behind "=", without its quotes.
 func directive(list []byte) (name, value []byte, valued bool, rest []byte) {
-	end := bytes.IndexAny(list, ",=\"")
+	end := slices.IndexFunc(list, func(c byte) bool { return c == ',' || c == '=' || c == '"' })
 	if end < 0 || list[end] == ',' {
 		name, rest = cut(list, end)
 		return trim(name), nil, false, rest

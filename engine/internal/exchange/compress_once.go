@@ -22,12 +22,9 @@ const (
 // No client gets the bytes of another in any case. But it could tell by time and size that another
 // has received the same, so personal responses stay out.
 func (c *compressor) openStored(p *message.Response, edits *message.Edits) {
-	x, audience := c.x, cache.Unmarked
-	for _, f := range p.Fields {
-		audience = max(audience, cache.AudienceOf(f))
-	}
+	x, audience := c.x, cache.AudienceOf(p.Fields)
 	for f := range edits.Added {
-		audience = max(audience, cache.AudienceOf(f))
+		audience = max(audience, cache.AudienceOf([]message.Field{f}))
 	}
 	if audience == cache.Personal {
 		return
