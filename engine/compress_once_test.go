@@ -127,7 +127,7 @@ func TestAFileThatChangesWithTheSameSizeAndTimeIsCompressedAnew(t *testing.T) {
 	}
 }
 
-// The body is the largest that is stored, and goes out in more pieces than one turn sends.
+// The body is the largest that is stored, and only the end of the connection ends it.
 func TestAClientOfHTTP10GetsALargeStoredBody(t *testing.T) {
 	noise := make([]byte, 2<<20)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // It never fails.
