@@ -8,8 +8,8 @@ import (
 )
 
 func someAlarms() []document.Alarm {
-	old := document.Alarm{Severity: document.Warning, Node: "lb2"}
-	return []document.Alarm{{Code: "address_not_held", Subject: "public", Severity: document.Critical}, old, old}
+	twice := document.Alarm{Code: "disk_slow", Severity: document.Warning, Node: "lb2"}
+	return []document.Alarm{{Code: "address_not_held", Subject: "public", Severity: document.Critical}, twice, twice}
 }
 
 func TestEachAlarmIsOneSeriesWithItsCode(t *testing.T) {
@@ -19,7 +19,7 @@ func TestEachAlarmIsOneSeriesWithItsCode(t *testing.T) {
 			got = append(got, l.GetValue())
 		}
 	}
-	want := []string{"address_not_held", "", "critical", "public", "unknown", "lb2", "warning", ""}
+	want := []string{"address_not_held", "", "critical", "public", "disk_slow", "lb2", "warning", ""}
 	if !slices.Equal(got, want) {
 		t.Errorf("got the labels %q, want %q", got, want)
 	}

@@ -77,23 +77,24 @@ func TestTheLevelRisesOnlyForAChangeThatNeedsIt(t *testing.T) {
 		a.level, b.level = node.AutomaticLevel, node.AutomaticLevel
 		e.start(a, b)
 		e.whole(1)
-		addServer := func(address string, accepted bool, level int) {
+		// A renamed site can keep its stick table only at the new level.
+		rename := func(first string, level int) {
 			e.run(10 * time.Second)
-			err := a.call(func(ctx context.Context, c *client.Client) error {
-				_, err := c.AddServer(ctx, "shop", "added", document.NewServer{Address: address})
-				return err
-			})
-			if (err == nil) != accepted || a.view().Level() != level {
-				e.Fatalf("a server at %q gives %v at level %d, want level %d", address, err, a.view().Level(), level)
+			site := "site \"http://" + first + ":8099, http://table.test:8099\" {\nbind = \"127.0.0.1\"\nservers = \"198.51.100.21:8080\"\nsticky \"table\" { key = client }\n}\n"
+			a.put("edge.hcl", e.text(1)+site)
+			if got := a.reload(); got.State != document.FileApplied || a.view().Level() != level {
+				e.Fatalf("the first host %s gives %q (%v) at level %d, want level %d", first, got.State, got.Error, a.view().Level(), level)
 			}
 		}
-		const valid, invalid = "198.51.100.23:8080", "198.51.100.23:port"
 		a.upgrade(state.Level)
-		addServer(valid, false, node.AutomaticLevel)
+		rename("one.test", node.AutomaticLevel)
+		rename("two.test", node.AutomaticLevel)
 		b.upgrade(state.Level)
-		addServer(invalid, false, node.AutomaticLevel)
-		addServer(valid, true, state.EntryLevel)
-		e.whole(1)
+		e.run(10 * time.Second)
+		if got := a.view().Level(); got != node.AutomaticLevel {
+			e.Fatalf("the upgrade alone has raised the level to %d", got)
+		}
+		rename("three.test", state.RenamedTableLevel)
 	})
 }
 
