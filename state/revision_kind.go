@@ -91,6 +91,19 @@ func (v *View) SourceOfText() ConfigRevision {
 	return r
 }
 
+// StandingAt returns the newest revision up to a log index that no later rollback has undone.
+func (v *View) StandingAt(index uint64) (_ ConfigRevision, stored bool) {
+	r, stored := v.FormerRevision(v.Revision.Number)
+	for stored && r.Index > index {
+		previous := r.Number - 1
+		if v.KindOf(r).IsRollback() {
+			previous, _ = v.lastWithTextOf(r)
+		}
+		r, stored = v.FormerRevision(previous)
+	}
+	return r, stored
+}
+
 // Rollback is a revision with those that it has taken back.
 type Rollback struct {
 	ConfigRevision

@@ -169,3 +169,11 @@ func withoutValues(all []Secret) []Secret {
 	}
 	return all
 }
+
+// IsReverted reports whether RevertSecret has stored the present value of s. Only the history shows
+// that, so it is false once the entry has left it.
+func (v *View) IsReverted(s Secret) bool {
+	return slices.ContainsFunc(v.History, func(p Past) bool { return p.Index == s.Index && p.What == revertedWords(s.Name) })
+}
+
+func revertedWords(secret string) string { return "secret " + secret + " rolled back" }

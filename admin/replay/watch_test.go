@@ -154,3 +154,22 @@ func TestAWatchOfSeveralRevisionsComparesWithTheConfirmedOne(t *testing.T) {
 		t.Errorf("got %q", w.Summary)
 	}
 }
+
+func TestANewPathIsJudgedByItsSuccesses(t *testing.T) {
+	const route = `backend = "app"; route "new" {; path = "/new/*"; respond { status = 200 }; }`
+	for status, want := range map[int]document.WatchVerdict{200: document.WatchGood, 404: document.WatchNotJudged} {
+		change, err := NewChange(revision(t, web(`backend = "app"`)), revision(t, web(route)), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all := []asked{{"198.51.100.1", "/", "", 200}, nextRevision}
+		for i := range 20 {
+			all = append(all, asked{fmt.Sprint("198.51.100.", i+1), "/new/a", "", status})
+		}
+		var w document.Watch
+		w.Merge(change.Watch(sampleOf(t, all), counted.Change{}, time.Now(), CountRefusals))
+		if w.Verdict != want {
+			t.Errorf("status %d: got %q, want %s", status, w.Summary, want)
+		}
+	}
+}

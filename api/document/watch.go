@@ -65,7 +65,7 @@ type WatchGroup struct {
 	Before  WatchCount `json:"before"`
 	After   WatchCount `json:"after"`
 	Example string     `json:"example,omitempty"` // a request that has failed since, with its status
-	New     bool       `json:"new,omitempty"`     // its requests had no route before, so there is nothing to compare with
+	New     bool       `json:"new,omitempty"`     // it needs no requests from before: it had no route, or it is mostly served
 }
 
 // These classes of errors have no status.

@@ -139,3 +139,9 @@ func ReadSecret(path string) (value []byte, warnings config.Diagnostics, err err
 	}
 	return value, warnings, private.Check(path)
 }
+
+// LockedUsers returns the names that a password file locks. ReadSecret reports why it is unreadable.
+func LockedUsers(path string) []string {
+	text, _ := inputfile.Reread(path)
+	return plaintext.LockedUsers(text)
+}

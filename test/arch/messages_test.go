@@ -17,6 +17,7 @@ var readsText = map[string]string{
 	"node/bgp peerReport":                     "it only shortens a text for display",
 	"state AccessChange":                      "it decodes a released format",
 	"api/internal/revisions confirmsUnjudged": "it decodes a released format",
+	"state IsReverted":                        "it decodes a released format",
 	"state KindOf":                            "it decodes a released format",
 	"state MayHaveCleared":                    "it decodes a released format",
 	"state ChangesLostTo":                     "it finds two copies of one stored entry",

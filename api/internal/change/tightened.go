@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/skeinlb/skein/config"
+	model "github.com/skeinlb/skein/internal/config"
 )
 
 // Tightened names the logins, limits and client certificates with which next may refuse a client
@@ -100,7 +101,11 @@ type limitUse struct{ frontend, site, route, limit string }
 // rule has there. A new site has no clients that they could shut out.
 func widerLimits(old, next *config.Config) map[string]bool {
 	had, wider := map[limitUse]bool{}, map[string]bool{}
+	renamed := model.RenamesOf(old, next).Sites
 	for _, use := range limitUses(old) {
+		if name := renamed[use.site]; name != "" {
+			use.site, use.route = name, strings.Replace(use.route, use.site, name, 1)
+		}
 		had[use] = true
 	}
 	for _, use := range limitUses(next) {

@@ -10,22 +10,27 @@ import (
 	"github.com/skeinlb/skein/state"
 )
 
-// CheckTimedEntries refuses an entry of a list whose end would undo an earlier command's shutting
-// out. A list has one entry for each network, so that end would leave only what the file says.
-func CheckTimedEntries(v *state.View, cmd state.SetList) error {
+// KeepShutOut returns cmd without the entries whose end would undo an earlier command's shutting out.
+// A list has one entry for each network, so that end would leave only what the file says. Of two
+// entries that both shut out, the later end counts, as for bans. One that admits is refused.
+func KeepShutOut(v *state.View, cmd state.SetList) (state.SetList, error) {
 	if cmd.Until.IsZero() || cmd.ClearAll || v.Config == nil {
-		return nil
+		return cmd, nil
 	}
-	for _, p := range slices.Concat(cmd.Add, cmd.Remove) {
-		earlier, found := v.ListEntry(cmd.List, p)
-		if !found || !earlier.Outlasts(cmd.Until) || slices.Contains(cmd.Clear, p) {
-			continue
-		}
-		if changesAtItsEnd(v, cmd.List, earlier) && shutsOut(v.Config, cmd.List, earlier.In) {
-			return refuseTimedEntry(cmd.List, p, earlier)
-		}
+	var refusal error
+	without := func(networks []netip.Prefix, in bool) []netip.Prefix {
+		return slices.DeleteFunc(slices.Clone(networks), func(p netip.Prefix) bool {
+			earlier, found := v.ListEntry(cmd.List, p)
+			ends := found && earlier.Outlasts(cmd.Until) && !slices.Contains(cmd.Clear, p)
+			undoes := ends && changesAtItsEnd(v, cmd.List, earlier) && shutsOut(v.Config, cmd.List, earlier.In)
+			if undoes && earlier.In != in && refusal == nil {
+				refusal = refuseTimedEntry(cmd.List, p, earlier)
+			}
+			return undoes
+		})
 	}
-	return nil
+	cmd.Add, cmd.Remove = without(cmd.Add, true), without(cmd.Remove, false)
+	return cmd, refusal
 }
 
 // changesAtItsEnd reports whether the list may say something else of a network without e. A source

@@ -141,7 +141,7 @@ func (s *Handlers) PostList(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := change.CheckTimedEntries(v, cmd); err != nil {
+	if cmd, err = change.KeepShutOut(v, cmd); err != nil {
 		return err
 	}
 	tidy(v, &cmd)

@@ -73,6 +73,7 @@ func TestARevisionThatShutsSomebodyOutHasNoStandingWatch(t *testing.T) {
 		"a lower rate":            {`100/s`, `100/m`, `limit "requests"`},
 		"a limit for another":     {shop, shop + "\nlimit = \"requests\"", `limit "requests"`},
 		"a rule with a limit":     {`rule "/admin/*"`, "rule \"/login\" { limit = \"requests\" }\nrule \"/admin/*\"", `limit "requests"`},
+		"a rename with a limit":   {"\"http://shop.test\" {", "\"http://www.shop.test, http://shop.test\" {\nlimit = \"requests\"", `limit "requests"`},
 		"an added user":           {`bob =`, `carl = "{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=", bob =`, ""},
 		"an added address":        {`"203.0.113.2"`, `"203.0.113.2", "203.0.113.3"`, ""},
 		"a removed rule":          {`rule "/admin/*" { allow = "office" }`, ``, ""},
@@ -108,16 +109,16 @@ func TestShuttingOutConfirmsAStandingWatchButNoOther(t *testing.T) {
 func TestTheEndOfAnEntryLetsNobodyInWhomACommandHasShutOut(t *testing.T) {
 	for _, c := range []struct {
 		list, network, first, timed string
-		refused                     bool
+		refused, lasts              bool // The first entry lasts.
 	}{
-		{"office", "203.0.113.2", "remove", "add", true},
-		{"office", "203.0.113.2", "remove", "remove", true},
-		{"office", "203.0.113.9", "add", "remove", false},
-		{"office", "203.0.113.9", "add", "add", false},
-		{"office", "203.0.113.9", "remove", "add", false},
-		{"abusers", "198.51.100.9", "add", "add", true},
-		{"abusers", "198.51.100.9", "add", "remove", true},
-		{"abusers", "198.51.100.1", "remove", "add", false},
+		{"office", "203.0.113.2", "remove", "add", true, true},
+		{"office", "203.0.113.2", "remove", "remove", false, true},
+		{"office", "203.0.113.9", "add", "remove", false, false},
+		{"office", "203.0.113.9", "add", "add", false, false},
+		{"office", "203.0.113.9", "remove", "add", false, false},
+		{"abusers", "198.51.100.9", "add", "add", false, true},
+		{"abusers", "198.51.100.9", "add", "remove", true, true},
+		{"abusers", "198.51.100.1", "remove", "add", false, false},
 	} {
 		r := newGuarded(t)
 		set := func(verb string, seconds int64) error {
@@ -131,6 +132,9 @@ func TestTheEndOfAnEntryLetsNobodyInWhomACommandHasShutOut(t *testing.T) {
 		r.must(nil, set(c.first, 0))
 		if err := set(c.timed, 3600); (err != nil) != c.refused || err != nil && !strings.Contains(err.Error(), "would undo that") {
 			t.Errorf("%+v: got %v", c, err)
+		}
+		if got := r.view().Lists[c.list][0]; got.Until.IsZero() != c.lasts {
+			t.Errorf("%+v: got the entry %+v", c, got)
 		}
 	}
 }

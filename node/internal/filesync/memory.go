@@ -31,11 +31,12 @@ type loaded struct {
 	Origin  origin  `json:",omitzero"`
 	// RolledBack is the last version that was refused for a rolled-back change, until one runs.
 	RolledBack refused `json:",omitzero"`
+	// Reverted is the index of the revision to whose text the file has changed after a rollback.
+	Reverted uint64 `json:",omitempty"`
 
 	Users userNames `json:",omitempty"` // Only a password file has them, until it is deleted.
 	Lines lineSums  `json:",omitempty"`
-	// Ahead is the host whose file ran when an edit of this outdated copy was applied line by line.
-	Ahead origin `json:",omitzero"`
+	Ahead aheadCopy `json:",omitzero"`
 
 	Gone bool `json:",omitempty"` // The file of a certificate has left, and that is dealt with.
 

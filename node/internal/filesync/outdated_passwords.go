@@ -11,12 +11,19 @@ import (
 	"github.com/skeinlb/skein/internal/base/plaintext"
 	"github.com/skeinlb/skein/internal/base/textlist"
 	model "github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/node/nodefile"
 	"github.com/skeinlb/skein/state"
 )
 
 // A password file counts line by line. If the cluster has moved on since this host has loaded its
 // copy, an edit changes only the lines that it has touched. To refuse it instead would hold up an
 // urgent removal.
+
+// aheadCopy is the file that ran when an edit of this outdated copy was applied line by line.
+type aheadCopy struct {
+	Node, Path string
+	HasRevoked bool // It has a line that the edit has removed or replaced, so it must not be copied.
+}
 
 // lineSums has the keyed sums of a password file's lines, in the order of loaded.Users.
 type lineSums string
@@ -67,7 +74,8 @@ func (a *attempt) valueToApply() []byte {
 		return a.text
 	}
 	base := a.loaded.loadedLines()
-	if len(base) == 0 {
+	// After `secret rollback` an edit is the correction of this very file, with all its good lines.
+	if have, _ := a.view.Secret(s.Name); len(base) == 0 || a.view.IsReverted(have) {
 		return a.text
 	}
 	inForce, own := plaintext.Logins(a.storedValue(s)), plaintext.Logins(a.text)
@@ -85,9 +93,10 @@ func (a *attempt) valueToApply() []byte {
 			merged = append(merged, l)
 		}
 	}
-	// Only the users of another host's file stay. `secret rollback` brings back users that this file
-	// has removed on purpose, and a lock leaves no name in the value.
-	if a.isFromFiles(s) && !plaintext.HasLock(a.text) {
+	if a.isFromFiles(s) { // The file still replaces what `secret set` has added.
+		for _, name := range nodefile.LockedUsers(s.File) {
+			listed[name] = true
+		}
 		for _, l := range inForce {
 			if !listed[l.Name] && base[l.Name] == "" {
 				merged = append(merged, l)
@@ -149,17 +158,28 @@ func (a *attempt) passwordAdvice() string {
 	switch from := a.loaded.Ahead; {
 	case lines == "":
 		return ""
-	case a.loaded.Origin.Node == "" && from.Node != "":
+	case a.loaded.Origin.Node != "" || from.Node == "":
+		return lines + "; " + a.copyHint()
+	case from.HasRevoked:
+		return fmt.Sprintf("%s: correct those lines as in %s:%s, then copy %s:%s to the other hosts", lines, from.Node, from.Path, self, path)
+	default:
 		return fmt.Sprintf("%s: copy %s:%s to %s:%s, then repeat your edit", lines, from.Node, from.Path, self, path)
 	}
-	return lines + "; " + a.copyHint()
 }
 
 // noteMerge follows an edit that was applied line by line. now is the view with its result.
 func (a *attempt) noteMerge(now *state.View) {
 	if from := a.loaded.Origin; from.Node != "" {
-		a.loaded.Ahead = origin{Node: from.Node, Path: cmp.Or(from.Path, a.result.Path)}
+		a.loaded.Ahead.Node, a.loaded.Ahead.Path = from.Node, cmp.Or(from.Path, a.result.Path)
 	}
+	s, _ := a.passwordFile()
+	before := a.loaded.loadedLines()
+	for _, l := range plaintext.Logins(a.text) {
+		if before[l.Name] == s.lineSum(l) {
+			delete(before, l.Name)
+		}
+	}
+	a.loaded.Ahead.HasRevoked = a.loaded.Ahead.HasRevoked || len(before) > 0
 	a.view, a.loaded.Origin, a.differingLines = now, origin{}, nil
 	if advice := a.passwordAdvice(); advice != "" {
 		a.result.Warnings = append(a.result.Warnings, document.Diagnostics(config.Diagnostics{{

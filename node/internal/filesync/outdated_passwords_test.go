@@ -60,6 +60,7 @@ func TestAnOutdatedPasswordFileChangesOnlyItsEditedLines(t *testing.T) {
 		"a removal is not held up":         {"ann bob' dora", "ann", "ann dora"},
 		"a new password admits again":      {"ann", "ann bob'", "ann bob'"},
 		"each has removed the other's":     {"ann", "bob", ""},
+		"an old lock changes nothing":      {"ann bob old! dora", "ann bob old! carl", "ann bob carl dora"},
 		"a lock counts against a new user": {"ann bob dora", "ann bob dora!", "ann bob"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -116,5 +117,24 @@ func TestASecretThatOnlyLooksLikeAPasswordFileAppliesWhole(t *testing.T) {
 		a.editUsers("ann")
 		b.editUsers("ann bob carl")
 		b.wantUsers("ann bob carl")
+	})
+}
+
+func TestTheCorrectionOfARolledBackPasswordFileAppliesWhole(t *testing.T) {
+	withPasswordFiles(t, func(a, _ *host) {
+		a.editUsers("ann'")
+		_, err := a.api().RollBackSecret(a.Context(), "db")
+		a.must(err)
+		a.editUsers("ann' bob")
+		a.wantUsers("ann' bob")
+	})
+}
+
+func TestNoHintCopiesAFileThatHasARemovedUser(t *testing.T) {
+	withPasswordFiles(t, func(a, b *host) {
+		a.editUsers("ann bob dora")
+		b.editUsers("ann")
+		b.wantAlarm("it lacks dora", "correct those lines as in lb1:")
+		a.wantAlarm("lines for bob are outdated")
 	})
 }

@@ -38,12 +38,13 @@ type week struct {
 	dice   *rand.Rand
 	serial int
 
-	file, loaded version
-	wasRefused   map[*host]bool // for a rolled-back change
-	revisions    []modelRevision
-	addedTo      map[string]int // the written server beside which each one was added
-	backups      map[version]*document.Backup
-	trace        []string
+	file, loaded         version
+	loadedAt, revertedAt int            // These count the revisions at that time.
+	wasRefused           map[*host]bool // for a rolled-back change
+	revisions            []modelRevision
+	addedTo              map[string]int // the written server beside which each one was added
+	backups              map[version]*document.Backup
+	trace                []string
 }
 
 func (w *week) running() modelRevision { return w.revisions[len(w.revisions)-1] }
@@ -72,8 +73,16 @@ func (w *week) undoesCommand() bool {
 	if !running.byCommand || slices.Contains(running.undone, w.loaded) {
 		return false
 	}
+	at := len(w.revisions)
+	for at > max(w.loadedAt, 1) { // A rollback skips the revision before it.
+		at--
+		if w.revisions[at].isRollback {
+			at--
+		}
+	}
+	base := w.revisions[at-1].version
 	for i, is := range running.version {
-		if w.loaded[i] != is && (w.file[i] == w.loaded[i] || i == 2 && w.file[i] != is) {
+		if base[i] != is && (w.file[i] == base[i] || i == 2 && w.file[i] != is) {
 			return true
 		}
 	}
@@ -88,10 +97,13 @@ func (w *week) load(h *host, restart bool) {
 		rolledBack = rolledBack || changed && w.running().rolledBack[value{i, is}]
 	}
 	refused := rolledBack || changed && w.undoesCommand()
-	reverted := w.file == w.running().version && w.running().isOpen && (w.file != w.loaded || w.wasRefused[h])
-	w.wasRefused[h] = w.wasRefused[h] || rolledBack
+	reverted := w.file == w.running().version && w.running().isOpen && (w.file != w.loaded || w.wasRefused[h] || w.revertedAt == len(w.revisions))
+	if rolledBack {
+		w.wasRefused[h] = true
+	}
 	if changed && !refused || reverted {
 		w.revisions, w.loaded = append(w.revisions, modelRevision{version: w.file}), w.file
+		w.loadedAt = len(w.revisions)
 		clear(w.wasRefused)
 	}
 	if restart {
@@ -162,8 +174,12 @@ func (w *week) step() {
 		w.addedTo[name] = pool
 	}
 	awaitLooks()
-	if w.file == w.running().version && !w.running().isOpen {
-		w.loaded = w.file
+	if w.file == w.running().version {
+		if w.file != w.loaded || len(w.wasRefused) > 0 {
+			w.revertedAt = len(w.revisions)
+		}
+		w.loaded, w.loadedAt = w.file, len(w.revisions)
+		clear(w.wasRefused)
 	}
 	h.wantRunning(w.running().text())
 	w.judgeServers(h, pool, added)

@@ -337,3 +337,26 @@ func TestAnEditOfAHostsFileUndoesNoApply(t *testing.T) {
 		a.deploy(admin(one+","+two, "2m"), document.FileApplied)
 	})
 }
+
+func TestAFileCanBeCorrectedAfterARollbackAndAnApply(t *testing.T) {
+	text := func(port, size int) string {
+		return sites(size, 1) + fmt.Sprintf("site \"http://shop.test\" { servers = \"192.0.2.1:%d\" }\n", port)
+	}
+	for _, savesFirst := range []bool{false, true} {
+		withFiles(t, state.Level, text(1, 1), func(a, b *host) {
+			b.crash()
+			a.deploy(text(2, 1), document.FileApplied)
+			a.rollBack()
+			if !savesFirst {
+				a.applyAs("fix.hcl", text(1, 5))
+				a.deploy(text(3, 1), document.FileRefused, "outdated copy")
+				a.deploy(text(3, 5), document.FileApplied)
+				return
+			}
+			a.applyAs("fix.hcl", text(4, 1))
+			a.write(edge, text(4, 1))
+			awaitLooks()
+			a.deploy(text(3, 1), document.FileApplied)
+		})
+	}
+}

@@ -92,7 +92,7 @@ func (a *attempt) decide(ctx context.Context, on occasion) verdict {
 		if on == onReload {
 			return apply
 		}
-		return leave // The next reload has to find it changed.
+		a.loaded.Reverted = a.stored.index // The next reload finds the file unchanged.
 	}
 	if a.loaded.Sum == a.sum && a.loaded.Text == "" && a.needsReload() {
 		a.loaded.Text = string(a.text) // Version 0.6.0 has stored only the sum.
@@ -117,7 +117,7 @@ func (a *attempt) decide(ctx context.Context, on occasion) verdict {
 // rollback. Its reload then makes a revision, because only that ends the rollback for all hosts. An
 // unconfirmed revision must keep its trial.
 func (a *attempt) endsRollback(file novelty) bool {
-	reverted := file == changed || a.loaded.RolledBack.Sum != ""
+	reverted := file == changed || a.loaded.RolledBack.Sum != "" || a.loaded.Reverted == a.stored.index
 	return a.needsReload() && a.sum == a.stored.sum && reverted && a.view.Unconfirmed == nil && len(a.view.OpenRollbacks()) > 0
 }
 
@@ -138,7 +138,7 @@ func (a *attempt) load(v *state.View, cluster stored) {
 	a.loaded.Sum, a.loaded.Pending, a.loaded.Change = a.sum, pending{}, change{}
 	if cluster.sum == a.sum {
 		a.loaded.Change, a.loaded.Drift, a.loaded.RolledBack = changeAt(v, cluster.index), nil, refused{}
-		a.loaded.Ahead = origin{}
+		a.loaded.Ahead = aheadCopy{}
 	}
 }
 
@@ -224,6 +224,12 @@ func (a *attempt) objection(ctx context.Context) *document.Error {
 			return objection
 		}
 	}
+	// If the loaded text was rolled back before the command, only that command's changes count. The
+	// plan finds the rolled-back ones.
+	if r, stored := a.view.StandingAt(a.loaded.Change.Index); stored && a.loaded.Origin.Node == "" {
+		standing, _ := a.opts.Parses.Stored(r.Text)
+		base = cmp.Or(standing, base)
+	}
 	lost := firstReverted(a.view.Written(), base, next)
 	if lost == "" {
 		return nil
@@ -232,7 +238,7 @@ func (a *attempt) objection(ctx context.Context) *document.Error {
 		return refusal
 	}
 	a.conflicts = a.loaded.Origin.Node != ""
-	return document.Errorf(document.CodeConflict, a.copyHint()+", then repeat your edit",
+	return document.Errorf(document.CodeConflict, a.copyHint()+", reload, then repeat your edit",
 		"it is an edit of an outdated copy, and would undo what revision %d has for %s", a.view.Revision.Number, lost)
 }
 
