@@ -50,7 +50,7 @@ var queries = map[string][]handler.Parameter{
 	"GET /v1/node/tail":                     traffic.TailQuery,
 	"GET /v1/connections":                   connectionQuery,
 	"GET /v1/node/connections":              connectionQuery,
-	"DELETE /v1/certificates/{certificate}": {{Name: "algorithm", About: "ecdsa, ed25519 or rsa"}},
+	"DELETE /v1/certificates/{certificate}": {{Name: "algorithm", About: "ecdsa, ed25519, mldsa, mtc or rsa"}},
 }
 
 // These make a document.Selection.

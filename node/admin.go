@@ -18,6 +18,7 @@ import (
 
 	"github.com/skeinlb/skein/api"
 	"github.com/skeinlb/skein/engine"
+	"github.com/skeinlb/skein/internal/proto/certkind"
 	"github.com/skeinlb/skein/internal/watch"
 	"github.com/skeinlb/skein/node/dataplane"
 	"github.com/skeinlb/skein/state"
@@ -90,12 +91,7 @@ func (a *adminCertificate) get(hello *tls.ClientHelloInfo) (*tls.Certificate, er
 	if a.name != "" {
 		chains, err := a.chains()
 		if err == nil {
-			for i := range chains {
-				if hello == nil || hello.SupportsCertificate(&chains[i]) == nil {
-					return &chains[i], nil
-				}
-			}
-			return &chains[0], nil
+			return firstSupported(hello, chains), nil
 		}
 		if err.Error() != a.said {
 			a.said = err.Error()
@@ -113,6 +109,24 @@ func (a *adminCertificate) get(hello *tls.ClientHelloInfo) (*tls.Certificate, er
 	return a.own, nil
 }
 
+// firstSupported returns the first chain that the client supports, or else the first one. Its name
+// chooses among the classical chains, and never leads past them to a post-quantum one. hello may be
+// nil.
+func firstSupported(hello *tls.ClientHelloInfo, chains []tls.Certificate) *tls.Certificate {
+	if hello == nil {
+		return &chains[0]
+	}
+	nameless := *hello
+	nameless.ServerName = ""
+	supports := func(h *tls.ClientHelloInfo) int {
+		return slices.IndexFunc(chains, func(c tls.Certificate) bool { return h.SupportsCertificate(&c) == nil })
+	}
+	if i := supports(hello); i >= 0 && !certkind.IsPostQuantum(certkind.Of(chains[i].Leaf)) {
+		return &chains[i]
+	}
+	return &chains[max(supports(&nameless), 0)]
+}
+
 // chains are those of the certificate that is named. a.mu is held.
 func (a *adminCertificate) chains() ([]tls.Certificate, error) {
 	for _, c := range a.views.Get().AllCertificates() {
@@ -127,7 +141,8 @@ func (a *adminCertificate) chains() ([]tls.Certificate, error) {
 			a.named, a.index = opened, c.Index
 		}
 		a.said = ""
-		return a.named.Chains, nil
+		served, _ := a.named.At(time.Now())
+		return served.Chains, nil
 	}
 	return nil, fmt.Errorf("there is no certificate %q", a.name)
 }

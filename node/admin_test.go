@@ -14,7 +14,10 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/proto/certkind"
+	"github.com/skeinlb/skein/internal/testkit/certtest"
 	"github.com/skeinlb/skein/internal/watch"
+	"github.com/skeinlb/skein/node/dataplane"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/state/cert"
 )
@@ -112,6 +115,26 @@ func TestThePageIsWherePeopleReachIt(t *testing.T) {
 		n.local.file.Set(n.conf)
 		if got := n.pageURL(); got != want {
 			t.Errorf("admin = %q: %q, want %q", admin, got, want)
+		}
+	}
+}
+
+func TestTheAdminPortTriesClassicalChainsFirst(t *testing.T) {
+	var pairs []cert.Pair
+	for _, l := range []certtest.Leaf{{Key: "ML-DSA", Names: []string{"a.test"}}, {Key: "RSA", Names: []string{"b.test"}}} {
+		chain, key := l.PEM(t)
+		pairs = append(pairs, cert.Pair{Algorithm: certkind.Of(l.Issue(t).Leaf), Chain: chain, Key: key})
+	}
+	c, err := dataplane.NewCertificate("admin", pairs)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, schemes := range map[x509.PublicKeyAlgorithm][]tls.SignatureScheme{x509.RSA: {tls.MLDSA44, tls.PSSWithSHA256}, x509.MLDSA: {tls.MLDSA44}} {
+		for _, name := range []string{"a.test", "b.test", ""} {
+			hello := &tls.ClientHelloInfo{ServerName: name, SupportedVersions: []uint16{tls.VersionTLS13}, SignatureSchemes: schemes}
+			if got := firstSupported(hello, c.Chains).Leaf.PublicKeyAlgorithm; got != want {
+				t.Errorf("%q with %v: got %v", name, schemes, got)
+			}
 		}
 	}
 }

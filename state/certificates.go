@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/internal/base/limits"
+	"github.com/skeinlb/skein/internal/proto/certkind"
 )
 
 // Certificate is a certificate of the store, as it was imported. Its keys are sealed (see state/cert): whoever has the log or a
@@ -24,7 +25,7 @@ type Certificate struct {
 
 // CertificatePair is a chain and its key.
 type CertificatePair struct {
-	Algorithm string // "ecdsa", "ed25519", "rsa": one of each at most
+	Algorithm string // see package certkind: one of each at most
 	Chain     []byte // PEM, leaf first
 	Key       []byte `json:",omitempty"` // sealed
 }
@@ -90,6 +91,22 @@ func (s *Scope) HasCertificate(name string) bool {
 	return ok
 }
 
+// PostQuantumLevel keeps post-quantum chains from the nodes that cannot read them, or that would
+// show them to every client.
+const PostQuantumLevel = 15
+
+// LevelOfChain returns the level that a cluster needs to store a chain of that algorithm.
+func LevelOfChain(algorithm string) int {
+	return levelIf(PostQuantumLevel, certkind.IsPostQuantum(algorithm))
+}
+
+func levelOfPairs(pairs []CertificatePair) (level int) {
+	for _, p := range pairs {
+		level = max(level, LevelOfChain(p.Algorithm))
+	}
+	return level
+}
+
 // imported returns the certificate that c makes in v, if the store has room beside so many others.
 func (v *View) imported(c PutCertificate, others int) (Certificate, Result) {
 	if c.Name == "" || len(c.Name) > 63 {
@@ -116,7 +133,7 @@ func (v *View) imported(c PutCertificate, others int) (Certificate, Result) {
 		next.Pairs = slices.DeleteFunc(next.Pairs, func(o CertificatePair) bool { return o.Algorithm == p.Algorithm })
 		next.Pairs = append(next.Pairs, p)
 	}
-	if len(next.Pairs) > 8 { // there are three kinds of key
+	if len(next.Pairs) > 8 { // there are five kinds of chain
 		return Certificate{}, refuse(Invalid, "certificate %q would have %d chains", c.Name, len(next.Pairs))
 	}
 	slices.SortFunc(next.Pairs, func(a, b CertificatePair) int { return cmp.Compare(a.Algorithm, b.Algorithm) })

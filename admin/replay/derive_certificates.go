@@ -8,13 +8,14 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/proto/certkind"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/state/cert"
 )
 
 // Certificate is what is known of an imported certificate.
 type Certificate struct {
-	Names      []string // It has none once it has expired.
+	Names      []string // of its valid classical chains
 	SelfSigned bool
 }
 
@@ -22,8 +23,8 @@ func importedCertificates(v *state.View) map[string]Certificate {
 	all := map[string]Certificate{}
 	for _, stored := range v.Certificates {
 		var c Certificate
-		for _, p := range stored.Pairs {
-			if info, err := cert.InfoOf(p.Chain); err == nil && time.Now().Before(info.NotAfter) {
+		for _, p := range stored.ServedAt(time.Now()) {
+			if info, err := cert.InfoOf(p.Chain); err == nil && info.ValidAt(time.Now()) && !certkind.IsPostQuantum(p.Algorithm) {
 				c = Certificate{append(c.Names, info.Names...), c.SelfSigned || info.SelfSigned}
 			}
 		}
@@ -37,6 +38,7 @@ type certificateNames struct {
 	byHost   map[string][]string
 	opaque   []string        // These are imported, and their hosts are not known.
 	reserved map[string]bool // Only sites name these.
+	last     map[string]bool // "*" stands for these, and something else names them.
 	imported map[string]Certificate
 	sites    config.SiteIndex
 }
@@ -49,6 +51,10 @@ func namesAt(s *side, l *listener, imported map[string]Certificate) (n certifica
 	n = certificateNames{byHost: map[string][]string{}, reserved: map[string]bool{}, imported: imported, sites: config.IndexSites(f.Sites())}
 	for _, name := range f.TLS.SiteCertificates {
 		n.reserved[name] = true
+	}
+	n.last = map[string]bool{}
+	for _, name := range f.TLS.NamedElsewhere {
+		n.last[name] = true
 	}
 	for _, name := range f.TLS.Certificates {
 		hosts := config.ManagedNames(name)
@@ -74,7 +80,7 @@ func (n certificateNames) of(host string) (name string, guess bool) {
 	valid := slices.Concat(n.byHost[host], n.byHost["*."+parent])
 	site := n.sites.Of([]byte(host))
 	own := func(name string) bool { return site != nil && slices.Contains(site.Certificates, name) }
-	for _, named := range []func(string) bool{own, func(name string) bool { return !n.reserved[name] }} {
+	for _, named := range []func(string) bool{own, func(name string) bool { return !n.reserved[name] && !n.last[name] }} {
 		if i := slices.IndexFunc(valid, named); i >= 0 {
 			return valid[i], false
 		}
@@ -83,7 +89,8 @@ func (n certificateNames) of(host string) (name string, guess bool) {
 		}
 	}
 	if len(valid) > 0 {
-		return valid[0], false
+		ofOtherSite := slices.IndexFunc(valid, func(name string) bool { return n.reserved[name] })
+		return valid[max(ofOtherSite, 0)], false
 	}
 	return "", false
 }

@@ -17,11 +17,13 @@ type CertificateStatus struct {
 	Withdrawn bool `json:"withdrawn,omitempty"` // Its file is gone, so certificates = "*" does not choose it.
 
 	Renewal *RenewalStatus `json:"renewal,omitempty"` // of one that the cluster orders by itself
+
+	PostQuantumRenewal *RenewalStatus `json:"post_quantum_renewal,omitempty"` // of its ML-DSA chain, if the acme block has post_quantum
 }
 
 // ChainStatus is a chain of a certificate, by what its leaf says.
 type ChainStatus struct {
-	Algorithm   string    `json:"algorithm"` // "ecdsa", "ed25519", "rsa"
+	Algorithm   string    `json:"algorithm"` // "ecdsa", "ed25519", "mldsa", "mtc", "rsa"
 	Key         string    `json:"key"`       // "ECDSA P-256"
 	Names       []string  `json:"names"`
 	Issuer      string    `json:"issuer"`
@@ -34,6 +36,9 @@ type ChainStatus struct {
 	Length      int       `json:"length"`
 	Chain       string    `json:"chain,omitempty"` // PEM; of one certificate alone
 	Error       string    `json:"error,omitempty"` // why it cannot be read
+
+	SupersededBy     string    `json:"superseded_by,omitempty"`     // the renewal that certificates = "*" chooses instead
+	PreviousNotAfter time.Time `json:"previous_not_after,omitzero"` // the end of the replaced chain that is served until not_before
 }
 
 // CertificateList and CertificateDocument are the documents at /v1/certificates and below.

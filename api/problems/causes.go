@@ -257,8 +257,10 @@ func (l *lister) failureCause(s *service, f *failure) cause {
 		c.impact = fact.ClientsSuffer
 	}
 	c.total = c.impact == fact.Outage
-	expired := func(name string) bool { return l.has(fact.CertificateExpired, name) }
-	if slices.Contains(f.Roots, string(outcome.TLSRoot)) && slices.ContainsFunc(s.certificates, expired) {
+	invalid := func(name string) bool {
+		return l.has(fact.CertificateExpired, name) || l.has(fact.CertificateNotYetValid, name)
+	}
+	if slices.Contains(f.Roots, string(outcome.TLSRoot)) && slices.ContainsFunc(s.certificates, invalid) {
 		return c
 	}
 	backends := slices.DeleteFunc(slices.Clone(s.backends), func(name string) bool {

@@ -24,6 +24,7 @@ func (t *FrontendTLS) WithImported(names []string) *FrontendTLS {
 	}
 	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return named[name] })
 	with := *t
+	with.Unnamed = others
 	with.Certificates = slices.Concat(t.Certificates[:at], others, t.Certificates[at+1:])
 	with.SiteCertificates = slices.DeleteFunc(slices.Clone(t.SiteCertificates), func(name string) bool { return name == AnyCertificate })
 	return &with
@@ -38,10 +39,16 @@ func (c *Config) TakesAnyCertificate() bool {
 func (c *Config) WithImported(names []string) *Config {
 	with := *c
 	with.Frontends = slices.Clone(c.Frontends)
+	named := map[string]bool{}
+	for _, use := range c.CertificateUses() {
+		named[use.Certificate] = true
+	}
 	for i, f := range c.Frontends {
 		if f.TLS.TakesAny() {
+			t := f.TLS.WithImported(names)
+			t.NamedElsewhere = slices.DeleteFunc(slices.Clone(t.Unnamed), func(name string) bool { return !named[name] })
 			with.Frontends[i] = new(*f)
-			with.Frontends[i].TLS = f.TLS.WithImported(names)
+			with.Frontends[i].TLS = t
 		}
 	}
 	return &with

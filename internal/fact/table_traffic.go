@@ -103,6 +103,11 @@ var (
 		Meaning: "a certificate expired",
 		Remedy:  "import a new one, or fix what prevents its renewal",
 	})
+	CertificateNotYetValid = declare(Certificates, Kind{
+		Code: "certificate_not_yet_valid", Severity: Critical, Impact: Outage, About: Certificate,
+		Meaning: "a certificate is served before its time, because there is no other",
+		Remedy:  "check the host's clock, or import one that is valid now",
+	})
 	NoCertificateFits = declare(Certificates, Kind{
 		Code: "no_certificate_fits", Severity: Warning, Impact: Advice,
 		Meaning: "no certificate is valid for the host of a site, so browsers refuse it",
@@ -135,6 +140,11 @@ var (
 		Code: "certificate_not_renewed", Severity: Critical, Impact: Advice, About: Certificate,
 		Meaning: "a certificate was not renewed",
 		Remedy:  "[read the CA's error](acme.md#when-an-order-fails)",
+	})
+	PostQuantumNotIssued = declare(Certificates, Kind{
+		Code: "post_quantum_not_issued", Severity: Warning, Impact: Advice, About: Certificate,
+		Meaning: "the second certificate, with ML-DSA, could not be ordered or renewed",
+		Remedy:  "[read the CA's error](acme.md#when-an-order-fails), or delete `post_quantum`",
 	})
 	CertificateUntrusted = declare(Certificates, Kind{
 		Code: "certificate_untrusted", Severity: Warning, Impact: Advice, About: Certificate,

@@ -109,16 +109,19 @@ type Plane struct {
 	serverReach watch.Value[fitness.ServerReach]
 	blocked     watch.Value[[]engine.Blocked]
 	challenges  watch.Value[uint64]
-	unusable    watch.Value[map[string]error] // certificates that cannot be opened, by name
-	mute        watch.Value[map[healthcheck.Key]time.Time]
-	excluded    watch.Value[map[healthcheck.Key]string] // See Exclude.
-	downBefore  watch.Value[baseline]
-	unaccepted  unaccepted
-	members     watch.Value[[]netip.Addr] // These are the addresses of all nodes.
-	rates       rateMeter
-	logDrops    dropMeter
-	discovered  discovered
-	shown       watch.Value[[]*engine.Certificate] // The sources may show these.
+
+	certificateWaits watch.Value[time.Time] // See servedAt.
+
+	unusable   watch.Value[map[string]error] // certificates that cannot be opened, by name
+	mute       watch.Value[map[healthcheck.Key]time.Time]
+	excluded   watch.Value[map[healthcheck.Key]string] // See Exclude.
+	downBefore watch.Value[baseline]
+	unaccepted unaccepted
+	members    watch.Value[[]netip.Addr] // These are the addresses of all nodes.
+	rates      rateMeter
+	logDrops   dropMeter
+	discovered discovered
+	shown      watch.Value[[]*engine.Certificate] // The sources may show these.
 
 	healthMu      sync.Mutex                         // It keeps older verdicts from overtaking newer ones.
 	healthVersion <-chan struct{}                    // It identifies the verdicts that were applied last. healthMu guards it.
@@ -211,6 +214,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	wg.Go(func() { p.followNames(ctx) })
 	wg.Go(func() { p.watchSources(ctx) })
 	wg.Go(func() { p.watchMute(ctx) })
+	wg.Go(func() { p.awaitCertificates(ctx) })
 	if p.unaccepted.accepts != nil {
 		wg.Go(func() { p.watchSYNs(ctx) })
 	}

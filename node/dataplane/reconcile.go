@@ -75,7 +75,8 @@ func (p *Plane) findServers(c *config.Config, certs []*engine.Certificate) {
 func (p *Plane) serverChanges() uint64 { return p.names.Changes().Get() + p.sources.Changes().Get() }
 
 // showToSources sets the certificates that sources may ask for.
-func (p *Plane) showToSources(certs []*engine.Certificate) {
+func (p *Plane) showToSources(stored []*engine.Certificate) {
+	certs, _ := servedAt(stored, time.Now())
 	p.shown.Update(func(was []*engine.Certificate) []*engine.Certificate {
 		if !slices.Equal(certs, was) {
 			p.sources.SetCertificates(chainsOf(certs))
@@ -149,14 +150,7 @@ func (p *Plane) applyCertificates(certs []*engine.Certificate) error {
 	if slices.Equal(certs, p.applied.Certificates) {
 		return nil
 	}
-	if err := p.engine.SetCertificates(certs); err != nil {
-		p.log.Error("cannot load certificates", "why", err)
-		return err
-	}
-	p.checker.SetCertificates(chainsOf(certs))
-	p.showToSources(certs)
-	p.applied.Certificates = certs
-	return nil
+	return p.setCertificates(certs)
 }
 
 func (p *Plane) applyTicketKeys(keys []engine.TicketKey) {

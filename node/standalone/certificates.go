@@ -62,7 +62,7 @@ func (s *Server) loadCertificates(conf *config.Config) (all []*engine.Certificat
 		if err != nil {
 			return nil, nil, err
 		}
-		ready.Unnamed = !ofBackends
+		ready.Unnamed, ready.Previous = !ofBackends, s.served(c.Name)
 		all = append(all, ready)
 		c := state.Certificate{Name: c.Name}
 		for _, p := range pairs {
@@ -82,16 +82,22 @@ func expiry(err error) (time.Time, bool) {
 	return no.Expired, !no.Expired.IsZero()
 }
 
-// servesValid reports whether a certificate of that name is in force and has not expired.
-func (s *Server) servesValid(name string) bool {
+// served returns the chains that are in force under that name.
+func (s *Server) served(name string) []tls.Certificate {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var chains []tls.Certificate
 	for _, c := range s.fromFiles {
 		if c.Name == name {
-			chains = c.Chains
+			now, _ := c.At(time.Now())
+			return now.Chains
 		}
 	}
+	return nil
+}
+
+// servesValid reports whether a certificate of that name is in force and has not expired.
+func (s *Server) servesValid(name string) bool {
+	chains := s.served(name)
 	for _, chain := range chains {
 		for _, der := range chain.Certificate {
 			if c, err := x509.ParseCertificate(der); err != nil || time.Now().After(c.NotAfter) {

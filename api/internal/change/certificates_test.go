@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/proto/certkind"
+	"github.com/skeinlb/skein/internal/testkit/certtest"
 	"github.com/skeinlb/skein/state"
 )
 
@@ -82,5 +84,34 @@ func TestAFrontendForTCPWithRoutesMayServeEveryName(t *testing.T) {
 backend "b" { servers = "192.0.2.1:1883" }`))
 	if conf == nil || !mayServe(conf.Frontends[0], "b.test") {
 		t.Errorf("a renewal may drop the name of a route: %v", found)
+	}
+}
+
+func TestACertificateThatOrdinaryClientsRefuseIsAnOutage(t *testing.T) {
+	pairs := func(leaves ...certtest.Leaf) (all []state.CertificatePair) {
+		for _, l := range leaves {
+			l.Names = []string{"a.test"}
+			chain, _ := l.PEM(t)
+			all = append(all, state.CertificatePair{Algorithm: certkind.Of(l.Issue(t).Leaf), Chain: chain})
+		}
+		return all
+	}
+	valid, future, mldsa := certtest.Leaf{}, certtest.Leaf{From: certtest.Day}, certtest.Leaf{Key: "ML-DSA"}
+	for _, c := range []struct {
+		before, after state.Certificate
+		want          string
+	}{
+		{state.Certificate{Pairs: pairs(valid)}, state.Certificate{Pairs: pairs(future), Replaced: pairs(valid)}, ""},
+		{state.Certificate{Pairs: pairs(future), Replaced: pairs(valid)}, state.Certificate{Pairs: pairs(future), Replaced: pairs(future)}, "is not valid before"},
+		{state.Certificate{Pairs: pairs(valid, mldsa)}, state.Certificate{Pairs: pairs(mldsa)}, "no certificate for a.test"},
+		{state.Certificate{Pairs: pairs(valid, mldsa)}, state.Certificate{Pairs: pairs(valid)}, ""},
+	} {
+		before, after := withSites(t, "a.test", ""), withSites(t, "a.test", "")
+		c.before.Name, c.after.Name, c.after.Index = "shop", "shop", 1
+		before.Certificates[0], after.Certificates[0] = c.before, c.after
+		got := strings.Join(lostCertificates(before, after, time.Now()), "; ")
+		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
 	}
 }

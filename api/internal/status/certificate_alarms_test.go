@@ -94,7 +94,7 @@ func TestAnExpiredCertificateThatNoClientNeedsIsOnlyAdvice(t *testing.T) {
 		{site("a.x.test", "*"), "closed.test", "a.x.test", nil, false},
 		{site("a.x.test", "*"), "closed.test", "a.x.test", func(old, _ *chain) { old.NotAfter = soon }, false},
 		{site("*.x.test", "*"), "b.x.test", "a.x.test", nil, true},
-		{site("192.0.2.9", "*"), "192.0.2.9", "192.0.2.9", nil, true},
+		{site("192.0.2.9", "*"), "192.0.2.9", "192.0.2.9", nil, false},
 		{site("a.x.test", "*") + site("b.x.test", "old"), "b.x.test", "b.x.test", nil, true},
 		{site("a.x.test", "*") + site(":443", "*"), "closed.test", "a.x.test", nil, true},
 		{anyHost, "a.x.test", "a.x.test", nil, true},

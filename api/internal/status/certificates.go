@@ -8,6 +8,7 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/internal/config"
+	"github.com/skeinlb/skein/internal/proto/certkind"
 	"github.com/skeinlb/skein/state"
 	"github.com/skeinlb/skein/state/cert"
 )
@@ -19,6 +20,7 @@ func Certificates(v *state.View, now time.Time) []document.CertificateStatus {
 	for _, c := range stored {
 		out = append(out, certificateStatus(v, c, users[c.Name], now))
 	}
+	markSuperseded(v, out, now)
 	return out
 }
 
@@ -58,12 +60,15 @@ func CertificateNames(v *state.View) []string {
 // awaited are certificates that are named and not there yet. there is sorted by name.
 func awaited(v *state.View, there []state.Certificate) (all []state.Certificate) {
 	for _, name := range v.Ordered() {
-		if _, found := slices.BinarySearchFunc(there, name, func(c state.Certificate, name string) int { return cmp.Compare(c.Name, name) }); !found {
+		if _, found := slices.BinarySearchFunc(there, name, func(c state.Certificate, name string) int { return cmp.Compare(c.Name, name) }); !found && !config.IsPostQuantum(name) {
 			all = append(all, state.Certificate{Name: name})
 		}
 	}
 	return all
 }
+
+// backendUser begins the name of a backend among the users of a certificate.
+const backendUser = "backend "
 
 // certificateUsers returns the frontends and backends that use each certificate.
 func certificateUsers(v *state.View) map[string][]string {
@@ -74,7 +79,7 @@ func certificateUsers(v *state.View) map[string][]string {
 	for _, use := range v.Certified().CertificateUses() {
 		by := use.Frontend
 		if by == "" {
-			by = "backend " + use.Backend
+			by = backendUser + use.Backend
 		}
 		if list := users[use.Certificate]; len(list) == 0 || list[len(list)-1] != by {
 			users[use.Certificate] = append(list, by)
@@ -86,6 +91,9 @@ func certificateUsers(v *state.View) map[string][]string {
 func certificateStatus(v *state.View, c state.Certificate, usedBy []string, now time.Time) document.CertificateStatus {
 	cs := document.CertificateStatus{Name: c.Name, Chains: []document.ChainStatus{}, UsedBy: append([]string{}, usedBy...), By: c.By, At: c.At, Renewal: renewalOf(v, c.Name)}
 	cs.Replaced, cs.Withdrawn = len(c.Replaced) > 0, c.Withdrawn
+	if second := v.Config.PostQuantumName(c.Name); second != "" && v.Orders(second) {
+		cs.PostQuantumRenewal = renewalOf(v, second)
+	}
 	for _, p := range c.Pairs {
 		ch := document.ChainStatus{Algorithm: p.Algorithm, Names: []string{}}
 		info, err := cert.InfoOf(p.Chain)
@@ -95,7 +103,12 @@ func certificateStatus(v *state.View, c state.Certificate, usedBy []string, now 
 			ch.Key, ch.Names, ch.Issuer, ch.SelfSigned, ch.Serial = info.Key, append(ch.Names, info.Names...), info.Issuer, info.SelfSigned, info.Serial
 			ch.Fingerprint, ch.NotBefore, ch.NotAfter, ch.Length = info.Fingerprint, info.NotBefore, info.NotAfter, info.Length
 			ch.EndsWith = info.EndsWith
-			if cs.NotAfter.IsZero() || info.NotAfter.Before(cs.NotAfter) {
+			if _, previous, waits := c.StandIn(p, now); waits {
+				ch.PreviousNotAfter = previous.NotAfter
+			}
+			// The end of an ordered post-quantum chain is no more than a warning.
+			counts := cs.Renewal == nil || !certkind.IsPostQuantum(p.Algorithm)
+			if counts && (cs.NotAfter.IsZero() || info.NotAfter.Before(cs.NotAfter)) {
 				cs.NotAfter = info.NotAfter
 			}
 		}

@@ -1,7 +1,6 @@
 package status
 
 import (
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -32,13 +31,12 @@ func spareCertificates(conf *config.Config, all []document.CertificateStatus, no
 		valid, isAsked := validNames(served, now), askedNames(f)
 		for _, c := range served {
 			for _, chain := range c.Chains {
-				// The engine passes over a chain only once its leaf has expired, and never for an address.
+				// The engine passes over a chain only once its leaf has expired.
 				passedOver := chain.NotAfter.Before(now) && chain.EndsWith == ""
 				isNeeded := func(name string) bool {
 					name = strings.ToLower(name)
-					_, notAddress := netip.ParseAddr(name)
 					hasSuccessor := valid[nameKind{name, chain.Algorithm, false}] || valid[nameKind{name, chain.Algorithm, chain.SelfSigned}]
-					return isAsked(name) && (!passedOver || notAddress == nil || !hasSuccessor)
+					return isAsked(name) && (!passedOver || !hasSuccessor)
 				}
 				if !f.TLS.StrictNames || slices.ContainsFunc(chain.Names, isNeeded) {
 					delete(spare, c.Name)
@@ -60,7 +58,7 @@ func validNames(all []document.CertificateStatus, now time.Time) map[nameKind]bo
 	for _, c := range all {
 		for _, chain := range c.Chains {
 			for _, name := range chain.Names {
-				if chain.NotAfter.After(now) {
+				if chain.NotAfter.After(now) && !now.Before(chain.NotBefore) {
 					valid[nameKind{strings.ToLower(name), chain.Algorithm, chain.SelfSigned}] = true
 				}
 			}

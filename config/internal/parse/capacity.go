@@ -60,6 +60,9 @@ func (p *Parser) validateStore() {
 		} else {
 			ordered[use.Certificate] = true
 		}
+		if second := c.PostQuantumName(use.Certificate); second != "" {
+			ordered[second] = true
+		}
 	}
 	for _, use := range c.Secrets {
 		if !use.Env {

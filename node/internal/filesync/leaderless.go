@@ -2,6 +2,7 @@ package filesync
 
 import (
 	"slices"
+	"time"
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/internal/watch"
@@ -43,6 +44,9 @@ func (a *attempt) keepLocally(value []byte) {
 		pair.Key, err = a.opts.Keys.Seal(cert.KeyPurpose(s.Name, pair.Algorithm), a.pair.Key)
 		replaced := append(a.leftovers(), pair.Algorithm)
 		c, _ := a.view.Certificate(s.Name)
+		if !valid(pair.Chain) {
+			c.Replaced = c.ServedAt(time.Now())
+		}
 		c.Pairs = slices.DeleteFunc(slices.Clone(c.Pairs), func(p state.CertificatePair) bool {
 			return slices.Contains(replaced, p.Algorithm)
 		})

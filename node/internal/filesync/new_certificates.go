@@ -88,6 +88,9 @@ func (one *file) isNewTo(v *state.View) bool {
 	if _, stored := v.Certificate(name); stored || one.readError != nil {
 		return false
 	}
+	if state.LevelOfChain(one.pair.Algorithm) > v.Level() { // Only the API raises the level.
+		return false
+	}
 	refused := one.refusal != nil && !passing(one.refusal)
 	return !refused && config.GoodName(name) && !redact.Contains(name)
 }

@@ -76,13 +76,30 @@ func (c *Drawer) CertificateTable(certs []document.CertificateStatus, wide bool)
 				cells = append(cells, term.Clean(issuer), ch.Length, term.Clean(cs.By), ch.Fingerprint[:min(16, len(ch.Fingerprint))])
 			}
 			row(cells...)
+			c.chainNotes(t, ch)
 		}
 		renewalNotes(t, cs.Renewal)
+		if r := cs.PostQuantumRenewal; r != nil && r.Failures > 0 {
+			t.Note(term.Warn, "post-quantum: "+failedAttempts(r))
+		}
 		if cs.Withdrawn {
 			t.Note(term.Warn, `its file is gone, so "*" does not choose it; import it again, or remove it`)
 		}
 	}
 	return t
+}
+
+// chainNotes tell why a chain is not served.
+func (c *Drawer) chainNotes(t *term.Table, ch document.ChainStatus) {
+	begins := "not valid before " + ch.NotBefore.UTC().Format("15:04 on "+time.DateOnly)
+	switch {
+	case ch.SupersededBy != "":
+		t.Note(term.Dim, fmt.Sprintf(`"*" chooses its renewal %q`, ch.SupersededBy))
+	case !ch.PreviousNotAfter.IsZero():
+		t.Note(term.Dim, begins+"; until then, the previous one is served")
+	case c.Now().Before(ch.NotBefore):
+		t.Note(term.Warn, begins)
+	}
 }
 
 // LeftCell is how long a chain will be good.
@@ -121,11 +138,15 @@ func renewalNotes(t *term.Table, r *document.RenewalStatus) {
 		return
 	}
 	if r.Failures > 0 {
-		t.Note(term.Warn, fmt.Sprintf("%s failed, next at %s: %s", term.Count(r.Failures, "attempt"), r.RetryAt.UTC().Format("15:04 on "+time.DateOnly), term.Clean(r.Error)))
+		t.Note(term.Warn, failedAttempts(r))
 	}
 	if r.Staging {
 		t.Note(term.Warn, "from "+term.Clean(r.Authority)+", a staging CA: browsers do not trust it")
 	}
+}
+
+func failedAttempts(r *document.RenewalStatus) string {
+	return fmt.Sprintf("%s failed, next at %s: %s", term.Count(r.Failures, "attempt"), r.RetryAt.UTC().Format("15:04 on "+time.DateOnly), term.Clean(r.Error))
 }
 
 // NodeTable draws members. A node's trouble stands below it.

@@ -127,7 +127,7 @@ func (c *Commands) certRemoveCommand() *cobra.Command {
 		Use: "remove NAME", Annotations: session.Recorded,
 		Short: "Delete a certificate that no frontend uses",
 		Long: `Delete a certificate. The command refuses one that the configuration uses. With --key it deletes only the certificate with
-that kind of key (ecdsa, ed25519 or rsa).`,
+that kind of key (ecdsa, ed25519, mldsa, mtc or rsa).`,
 		Args:              session.Args("NAME"),
 		ValidArgsFunction: c.Complete(1, c.CertificateNames),
 		RunE: func(cmd *cobra.Command, a []string) error {
@@ -160,7 +160,7 @@ that kind of key (ecdsa, ed25519 or rsa).`,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&algorithm, "key", "", "remove only the chain with this key type: ecdsa, ed25519 or rsa")
+	cmd.Flags().StringVar(&algorithm, "key", "", "remove only the chain with this key type: ecdsa, ed25519, mldsa, mtc or rsa")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return cmd
 }

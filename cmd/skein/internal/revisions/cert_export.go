@@ -69,6 +69,6 @@ The command works only through the socket of a node, and leaves a line in that n
 			})
 		},
 	}
-	cmd.Flags().StringVar(&algorithm, "key", "", "export only the chain with this key type: ecdsa, ed25519 or rsa")
+	cmd.Flags().StringVar(&algorithm, "key", "", "export only the chain with this key type: ecdsa, ed25519, mldsa, mtc or rsa")
 	return cmd
 }

@@ -1,0 +1,74 @@
+package status
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/fact"
+	"github.com/skeinlb/skein/internal/proto/certkind"
+)
+
+// userName is a name of a certificate, in lower case, at one of the certificate's users.
+type userName struct{ user, name string }
+
+// servedUntil returns how long each frontend has a valid classical chain for each name.
+func servedUntil(all []document.CertificateStatus, now time.Time) map[userName]time.Time {
+	until := map[userName]time.Time{}
+	for _, c := range all {
+		for _, chain := range c.Chains {
+			if !servesOrdinaryClients(chain, now) {
+				continue
+			}
+			for _, user := range c.UsedBy {
+				for _, name := range chain.Names {
+					key := userName{user, strings.ToLower(name)}
+					if !strings.HasPrefix(user, backendUser) && chain.NotAfter.After(until[key]) {
+						until[key] = chain.NotAfter
+					}
+				}
+			}
+		}
+	}
+	return until
+}
+
+// servesOrdinaryClients reports whether a chain is valid, and is no post-quantum one.
+func servesOrdinaryClients(chain document.ChainStatus, now time.Time) bool {
+	return !now.Before(chain.NotBefore) && chain.NotAfter.After(now) && !certkind.IsPostQuantum(chain.Algorithm)
+}
+
+func isAddress(name string) bool {
+	_, err := netip.ParseAddr(name)
+	return err == nil
+}
+
+// judgeWaiting reports a chain that is not valid yet, unless others serve its names until then.
+func (s *summary) judgeWaiting(c *document.CertificateStatus, chain document.ChainStatus, served map[userName]time.Time) {
+	var ends []time.Time // of what serves each of its names at each user
+	for _, user := range c.UsedBy {
+		for _, name := range chain.Names {
+			name = strings.ToLower(name)
+			_, parent, _ := strings.Cut(name, ".")
+			others := []time.Time{chain.PreviousNotAfter, served[userName{user, name}], served[userName{user, "*." + parent}]}
+			ends = append(ends, slices.MaxFunc(others, time.Time.Compare))
+		}
+	}
+	end := chain.PreviousNotAfter // A client certificate may have no name.
+	if ends != nil {
+		end = slices.MinFunc(ends, time.Time.Compare)
+	}
+	const moment = "2006-01-02 at 15:04 MST"
+	const hint = "check this host's clock; if it is correct, import a certificate that is valid until then under another name"
+	subject, begins := c.Name+" "+chain.Key, chain.NotBefore.UTC().Format(moment)
+	switch {
+	case end.IsZero():
+		s.raise(fact.CertificateNotYetValid, subject, hint, "certificate %q (%s) is not valid before %s, and no other takes its place", c.Name, chain.Key, begins).
+			briefly("certificate %q (%s) is not valid yet", c.Name, chain.Key)
+	case end.Before(chain.NotBefore):
+		s.alarm(fact.CertificateExpiring, subject, hint, "certificate %q (%s) is not valid before %s, and the one in its place expires on %s",
+			c.Name, chain.Key, begins, end.UTC().Format(moment))
+	}
+}
