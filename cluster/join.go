@@ -501,8 +501,8 @@ func requestKey(der []byte) (publicKey, error) {
 		return publicKey{}, errors.New("the certificate signing request is not signed with its own key")
 	}
 	pub, ok := csr.PublicKey.(*ecdsa.PublicKey)
-	if !ok || pub.Curve != elliptic.P256() {
-		return publicKey{}, errors.New("the key is not ECDSA P-256")
+	if !ok || pub.Curve != elliptic.P256() && pub.Curve != elliptic.P384() {
+		return publicKey{}, errors.New("the key is not ECDSA P-256 or P-384")
 	}
 	return publicKey{pub, fingerprint(csr.RawSubjectPublicKeyInfo), csr.RawSubjectPublicKeyInfo}, nil
 }

@@ -81,7 +81,7 @@ func (c *Cluster) advanceRotation(ctx context.Context, v *state.View, l Leadersh
 	switch r.Step {
 	case state.RotatingNodes:
 		step.Gossip, step.Heartbeat = randomKey(), randomKey()
-		step.SealID, step.Seals, err = nextSeals(c.SealKey(), v.Nodes)
+		step.SealID, step.Seals, err = nextSeals(c.SealKey(), v.Nodes, v.Level() >= state.PostQuantumLevel)
 	case state.RotatingShared:
 		err = c.appliedByAll(ctx, c.keysIndex(v))
 	case state.RotatingStored:

@@ -63,6 +63,10 @@ func (s *Handlers) PostRotation(w http.ResponseWriter, r *http.Request) error {
 		e.Reached = append(e.Reached, "a key rotation is already in progress")
 		return s.GetRotation(w, r)
 	}
+	// From this level on, the new seal key is wrapped. Leaked keys must not wait for an upgrade.
+	if err := s.proposer.RaiseIfPossible(r.Context(), state.PostQuantumLevel); err != nil {
+		return err
+	}
 	if err := s.opts.Rotate(handler.WithAuthor(r.Context(), handler.Author(r))); err != nil {
 		return err
 	}

@@ -30,6 +30,15 @@ func (s *Proposer) LevelObstacle(level int) string {
 	return s.opts.Levels.Obstacle(level)
 }
 
+// RaiseIfPossible raises the cluster's level for an operation that also works below it, unless a
+// member cannot follow.
+func (s *Proposer) RaiseIfPossible(ctx context.Context, level int) error {
+	if s.opts.Views.Get().Level() >= level || s.LevelObstacle(level) != "" {
+		return nil
+	}
+	return s.opts.Levels.Raise(ctx, level)
+}
+
 // raiseLevelFor raises the cluster's level if cmd needs that.
 func (s *Proposer) raiseLevelFor(ctx context.Context, cmd state.Command) error {
 	v := s.opts.Views.Get()

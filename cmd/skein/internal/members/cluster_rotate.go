@@ -26,6 +26,7 @@ func (c *Commands) clusterRotateCommand() *cobra.Command {
 		Short: "Rotate all cluster keys without downtime",
 		Long: `Replace the cluster's CA, the key of each node, the seal key, and the keys of gossip, heartbeats and session tickets, while the
 cluster serves. Join tokens and users' sessions become invalid, and clients of the admin port need the new ca.crt.
+Once all nodes run 0.13.0 or later, a rotation also rules out a downgrade to 0.12.0.
 
 The rotation continues if the command is interrupted. --follow shows its progress. A node that is down gets new keys when it returns.`,
 		Args: session.Args(),
