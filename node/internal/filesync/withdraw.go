@@ -28,7 +28,7 @@ func (f *Follower) withdrawGone(ctx context.Context, sources []source, on occasi
 	missing, inUse, listed := map[string]bool{}, v.Config.TakesAnyCertificate(), f.listsAll(sources)
 	for object, l := range f.memory.objects {
 		name, is := strings.CutPrefix(object, certificatePrefix)
-		stored, _ := v.Certificate(name)
+		stored, isStored := v.Certificate(name)
 		supplied := func(p state.CertificatePair) bool { return state.Fingerprint(p.Chain) == l.Sum }
 		elsewhere := func(n document.NodeStatus) bool { return fileOf(n, object).Object != "" }
 		switch {
@@ -37,6 +37,8 @@ func (f *Follower) withdrawGone(ctx context.Context, sources []source, on occasi
 			back = append(back, name)
 		case present[name]:
 			f.noteGone(name, false)
+		case l.Gone && !isStored:
+			delete(f.memory.objects, object)
 		case l.Gone || !listed:
 		case on != onReload && !f.missing[name]: // A file that is being replaced is back by the next look.
 			missing[name] = true

@@ -88,7 +88,9 @@ func (c *Commands) drawStatus(s *document.Status, sites *sitePage, wide bool) {
 	}
 	fmt.Fprintln(c.Out)
 	c.drawFacts(s, p)
-	for _, section := range append(first, c.draw.NodeTable(s.Nodes, wide), c.draw.VIPTable(s.VIPs, wide), draw.BGPTable(s.Nodes, c.Ago), c.draw.BackendTable(s.Backends, wide), c.draw.CertificateTable(s.Certificates, wide)) {
+	// `skein cert list` shows those whose files are gone.
+	certificates := slices.DeleteFunc(slices.Clone(s.Certificates), func(cs document.CertificateStatus) bool { return cs.Withdrawn && len(cs.UsedBy) == 0 })
+	for _, section := range append(first, c.draw.NodeTable(s.Nodes, wide), c.draw.VIPTable(s.VIPs, wide), draw.BGPTable(s.Nodes, c.Ago), c.draw.BackendTable(s.Backends, wide), c.draw.CertificateTable(certificates, wide)) {
 		if section.Len() > 0 {
 			fmt.Fprintln(c.Out)
 			c.DrawTable(section)
