@@ -30,7 +30,12 @@ func (n *Node) coupleOrders(ctx context.Context) {
 
 	var retrying sync.WaitGroup
 	defer retrying.Wait()
-	retrying.Go(func() { n.local.file.Each(ctx, func(*config.Node) { n.retryOrders(ctx) }) })
+	retrying.Go(func() {
+		// An attempt before the files are applied would fail as before, and lengthen the next pause.
+		if n.local.files.AwaitStart(ctx) == nil {
+			n.local.filesReloaded.Each(ctx, func(time.Time) { n.retryOrders(ctx) })
+		}
+	})
 
 	var current *acme.Keeper
 	var running sync.WaitGroup

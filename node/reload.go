@@ -31,6 +31,8 @@ type local struct {
 	files       *filesync.Follower
 	filesAPI    *pipes.Listener
 
+	filesReloaded watch.Value[time.Time] // It is set at the end of each reload of the files.
+
 	scripts        *host.Scripts
 	notifier       *notify.Notifier
 	cpu            host.CPU
@@ -108,5 +110,6 @@ func (n *Node) reloadFiles(ctx context.Context, req document.FilesRequest, by st
 	if err != nil {
 		return nil, err
 	}
+	n.local.filesReloaded.Set(time.Now())
 	return append(files, n.plane.RefusedLists(ctx)...), nil
 }
