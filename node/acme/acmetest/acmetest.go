@@ -49,6 +49,7 @@ type Options struct {
 type Authority struct {
 	Directory string // URL
 	CA        string // what its own certificate leads to, in PEM
+	Root      []byte // what the certificates that it issues lead to, in PEM
 
 	// Before hears of every request before it is answered, After before the client has the answer. Set them before the first request.
 	Before, After func(step string)
@@ -105,7 +106,7 @@ func New(t testing.TB, o Options) *Authority {
 	}
 	issuer := ca.New(quiet, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"usual": {Description: "as usual", ValidityPeriod: o.Life}})
 	front := wfe.New(quiet, store, va.New(quiet, o.HTTPPort, o.TLSPort, true, resolver, store), issuer, []string{"ca.test"}, true, len(o.Accounts) > 0, 1, 1)
-	return &Authority{Directory: "https://" + cmp.Or(o.Host, "ca.test") + wfe.DirectoryPath, handler: front.Handler(), store: store, trusts: len(o.Addresses) == 0, placed: map[string]*httptest.ResponseRecorder{}}
+	return &Authority{Directory: "https://" + cmp.Or(o.Host, "ca.test") + wfe.DirectoryPath, Root: issuer.GetRootCert(0).PEM(), handler: front.Handler(), store: store, trusts: len(o.Addresses) == 0, placed: map[string]*httptest.ResponseRecorder{}}
 }
 
 // Start makes an authority that listens on loopback.
