@@ -34,13 +34,16 @@ func certificates() (map[string]string, error) {
 }
 
 // selfSigned returns a certificate for a host, followed by its key.
-func selfSigned(host string, key crypto.Signer) (string, error) {
+func selfSigned(host string, key crypto.Signer) (string, error) { return signedBy(host, key, key) }
+
+// signedBy is selfSigned with another key's signature.
+func signedBy(host string, key, signer crypto.Signer) (string, error) {
 	about := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: host}, DNSNames: []string{host},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(0, 0, 90),
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
-	cert, err := x509.CreateCertificate(rand.Reader, about, about, key.Public(), key)
+	cert, err := x509.CreateCertificate(rand.Reader, about, about, key.Public(), signer)
 	if err != nil {
 		return "", fmt.Errorf("sign a certificate for %s: %w", host, err)
 	}

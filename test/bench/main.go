@@ -72,6 +72,7 @@ func main() {
 	realistic := flag.Bool("real", false, "measure realistic sites at everyday rates instead; needs php-fpm")
 	counted := flag.Bool("counts", false, "count instructions, system calls, packets and wake-ups of the rows of -real instead; needs root, perf and valgrind")
 	floor := flag.Bool("floor", false, "measure plain HTTP beside a relay that only reads and writes instead")
+	keys := flag.Bool("keys", false, "measure full handshakes with P-256, P-384 and ML-DSA instead; needs an nginx with OpenSSL 3.5")
 	udp := flag.Bool("udp", false, "measure UDP beside nginx and a bare relay instead")
 	cores := flag.Bool("cores", false, "measure skein with more and more event loops instead")
 	flag.DurationVar(&o.pair, "pair", 0, "measure two idle hosts for so long instead; 10m includes every periodic write")
@@ -126,6 +127,8 @@ func main() {
 		o.what = "logs"
 	case *floor:
 		o.what = "floor"
+	case *keys:
+		o.what = "keys"
 	case *idle:
 		o.what = "idle"
 	case o.before != "":
@@ -188,6 +191,8 @@ func run(o options) error {
 		return runLogs(s, o, made)
 	case "floor":
 		return runFloor(s, o, made)
+	case "keys":
+		return runKeys(s, o, made)
 	case "idle":
 		return runIdle(s, o, made)
 	case "before":
