@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"errors"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -11,7 +12,6 @@ import (
 
 	"github.com/google/nftables"
 	"github.com/mdlayher/netlink"
-	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/vip/internal/link"
@@ -19,38 +19,17 @@ import (
 	"github.com/skeinlb/skein/vip/internal/space"
 )
 
-// What of nftables' answers a guard does not get, by what it is told to do without.
-var mutes = map[string][]bpf.Instruction{
-	"answers": {bpf.RetConstant{Val: 0}},
-	"commits": { // acknowledgements of all but a question for a set; of types the low byte, on a machine that has it first
-		bpf.LoadAbsolute{Off: 4, Size: 1},
-		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: unix.NLMSG_ERROR, SkipTrue: 3},
-		bpf.LoadAbsolute{Off: 24, Size: 1},
-		bpf.JumpIf{Cond: bpf.JumpEqual, Val: unix.NFT_MSG_GETSET, SkipTrue: 1},
-		bpf.RetConstant{Val: 0},
-		bpf.RetConstant{Val: 1 << 16},
-	},
-}
+// slowCalls has how long a kernel takes to find that it has no memory, by the word in the file "mute".
+// A guard that waited for "answers" would lose its lease.
+var slowCalls = map[string]time.Duration{"answers": 1500 * time.Millisecond, "commits": 500 * time.Millisecond}
 
-// muteFor returns a guard's connection to nftables, which loses what the file "mute" in dir says. Each call that is then made adds a byte
-// to the file "waits".
+// muteFor returns a guard's connection to nftables, whose calls fail slowly while the file "mute" in
+// dir has a word. Each of those adds a byte to the file "waits".
 func muteFor(dir string) *nftables.Conn {
-	c, err := link.OpenRules(time.Duration(link.AskMost), func(c *netlink.Conn) error {
+	c, err := link.OpenRules(func(*netlink.Conn) error {
 		what, err := os.ReadFile(filepath.Join(dir, "mute"))
 		if err != nil || len(what) == 0 {
 			return nil
-		}
-		prog, err := bpf.Assemble(mutes[string(what)])
-		if err != nil {
-			return err
-		}
-		if err := c.SetBPF(prog); err != nil {
-			return err
-		}
-		if string(what) == "answers" { // A guard that waited for them would lose its lease.
-			if err := c.SetDeadline(time.Now().Add(1500 * time.Millisecond)); err != nil {
-				return err
-			}
 		}
 		f, err := os.OpenFile(filepath.Join(dir, "waits"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 		if err != nil {
@@ -58,7 +37,8 @@ func muteFor(dir string) *nftables.Conn {
 		}
 		defer f.Close()
 		_, err = f.Write([]byte("."))
-		return err
+		time.Sleep(slowCalls[string(what)])
+		return errors.Join(err, unix.ENOBUFS)
 	})
 	if err != nil {
 		panic(err)

@@ -146,7 +146,6 @@ const (
 	ownMax   = 1 << 20         // connections noted; what comes beyond that stays with the former holder
 	ownBegun = 1 * time.Second // clients send a SYN again after that, as RFC 6298 has it
 	ownBatch = 1000            // elements per message
-	handMost = 5 * time.Second // for one commit or question; a kernel that does not answer must not stop moves for ever
 
 	// ownAnswered replaces ownBegun for a SYN that is certain to get an answer. It covers three
 	// lost segments of a handshake.
@@ -161,7 +160,7 @@ func OpenHandover() (*Handover, error) {
 	if h.diag, err = openDiag(); err != nil {
 		return nil, err
 	}
-	if h.conn, err = link.OpenRules(handMost); err != nil {
+	if h.conn, err = link.OpenRules(); err != nil {
 		h.diag.close()
 		return nil, err
 	}

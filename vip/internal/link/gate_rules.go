@@ -137,7 +137,7 @@ func (g *GateRules) Open() error {
 		g.ask = ask
 	}
 	if g.Conn == nil {
-		c, err := OpenRules(time.Duration(AskMost))
+		c, err := OpenRules()
 		if err != nil {
 			return err
 		}

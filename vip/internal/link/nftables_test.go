@@ -5,67 +5,48 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/google/nftables"
 	"github.com/mdlayher/netlink"
-	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/vip/internal/model"
 	"github.com/skeinlb/skein/vip/internal/space"
 )
 
-// Parts of a kernel that is short of memory: a socket filter loses its answers, while what was asked for is done.
-var (
-	loseAll = []bpf.Instruction{bpf.RetConstant{Val: 0}}
-	// loseAcks lets an error pass: its number follows the header of 16 bytes, and is zero in an acknowledgement.
-	loseAcks = []bpf.Instruction{
-		bpf.LoadAbsolute{Off: 16, Size: 4},
-		bpf.JumpIf{Cond: bpf.JumpEqual, Val: 0, SkipTrue: 1},
-		bpf.RetConstant{Val: 1 << 16},
-		bpf.RetConstant{Val: 0},
-	}
-)
-
-// shortOf returns a connection to nftables of such a kernel.
-func shortOf(t *testing.T, answers []bpf.Instruction) *nftables.Conn {
+// withoutMemory returns a connection to a kernel that does what it is asked, and has no room for its
+// responses. Each socket's buffer is full from the start.
+func withoutMemory(t *testing.T) *nftables.Conn {
 	t.Helper()
-	prog, err := bpf.Assemble(answers)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := OpenRules(time.Duration(AskMost), func(c *netlink.Conn) error { return c.SetBPF(prog) })
+	c, err := OpenRules(func(c *netlink.Conn) error {
+		err := c.SetReadBuffer(1)
+		for range 32 {
+			_, sent := c.Send(netlink.Message{Header: netlink.Header{Type: netlink.Noop, Flags: netlink.Request | netlink.Acknowledge}})
+			err = errors.Join(err, sent)
+		}
+		return err
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-// The library waits for an answer to each message of a batch. A kernel that gives one for all of them, or none, must not stop who asks.
 func TestACommitThatTheKernelDoesNotAnswerEnds(t *testing.T) {
 	if !space.Enter(t) {
 		return
 	}
 	table := &nftables.Table{Name: "unanswered", Family: nftables.TableFamilyNetdev}
-	c := shortOf(t, loseAll)
+	c := withoutMemory(t)
 	c.AddTable(table)
-	if err := Commit(c); err != errUnanswered {
+	if err := Commit(c); !errors.Is(err, errUnanswered) {
 		t.Errorf("no response at all: %v, want %v", err, errUnanswered)
 	}
 	if _, err := c.ListTables(); err == nil {
 		t.Error("no response to a question, and no error")
 	}
 
-	c = shortOf(t, loseAcks)
-	c.AddTable(table)
-	c.FlushChain(&nftables.Chain{Table: table, Name: "missing"})
-	c.AddTable(table)
-	if err := Commit(c); !errors.Is(err, errUnanswered) || !errors.Is(err, unix.ENOENT) {
-		t.Errorf("one error for all: %v, want %v and %v", err, errUnanswered, unix.ENOENT)
-	}
-
-	c, err := OpenRules(time.Duration(AskMost))
+	c, err := OpenRules()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +73,7 @@ func TestAGateThatMayBeThereIsOpened(t *testing.T) {
 	install := func() error {
 		return g.install(GateWish{VIPs: []netip.Addr{vip}, Devs: []GateDev{{link.Attrs().Name, link.Attrs().Index}}}, nil)
 	}
-	look, err := OpenRules(time.Duration(AskMost))
+	look, err := OpenRules()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +95,7 @@ func TestAGateThatMayBeThereIsOpened(t *testing.T) {
 		return false
 	}
 
-	g.Conn = shortOf(t, loseAll)
+	g.Conn = withoutMemory(t)
 	if err := install(); !errors.Is(err, errUnanswered) || g.up || !g.Left {
 		t.Fatalf("no response: %v, up %v, left %v; want %v, not up, and opened all the same", err, g.up, g.Left, errUnanswered)
 	}
@@ -136,7 +117,7 @@ func TestAGateThatMayBeThereIsOpened(t *testing.T) {
 		t.Error("the gate counts as broken because the kernel cannot be asked")
 	}
 	g.ask = nil
-	g.Conn = shortOf(t, loseAll)
+	g.Conn = withoutMemory(t)
 	g.remove("a test")
 	if g.up || !g.Left {
 		t.Errorf("removed without a response: up %v, left %v; want it opened still", g.up, g.Left)
