@@ -104,7 +104,7 @@ func TestTheLevelRisesOnlyForAWordThatNeedsIt(t *testing.T) {
 		a.level, b.level = node.AutomaticLevel, node.AutomaticLevel
 		e.start(a, b)
 		e.whole(1)
-		const word = "changes { watch = \"1m\" }\n"
+		const word = "acme { key = \"P-256\" }\n"
 		reload := func(text string, want document.FileState, level int) document.FileResult {
 			e.run(10 * time.Second)
 			a.put("edge.hcl", text)
@@ -119,7 +119,7 @@ func TestTheLevelRisesOnlyForAWordThatNeedsIt(t *testing.T) {
 		b.upgrade(state.Level)
 		reload(word, document.FileRefused, node.AutomaticLevel) // It would be an outage.
 		reload(e.text(2), document.FileApplied, node.AutomaticLevel)
-		if got := reload(e.text(3)+word, document.FileApplied, 14); !strings.Contains(got.Committed.Notes, "downgrade") {
+		if got := reload(e.text(3)+word, document.FileApplied, 15); !strings.Contains(got.Committed.Notes, "downgrade") {
 			e.Fatalf("the notes are %q", got.Committed.Notes)
 		}
 		e.whole(3)

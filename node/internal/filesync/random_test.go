@@ -45,6 +45,10 @@ type week struct {
 	addedTo              map[string]int // the written server beside which each one was added
 	backups              map[version]*document.Backup
 	trace                []string
+
+	// Below level 14, the rollback of a rollback looks like an apply once a revision follows it. So
+	// what a later apply has changed is not exactly known, and the week has none.
+	kindsAreLost bool
 }
 
 func (w *week) running() modelRevision { return w.revisions[len(w.revisions)-1] }
@@ -114,7 +118,7 @@ func (w *week) load(h *host, restart bool) {
 	results, err := h.follower.Reload(h.Context(), Request{})
 	h.must(err)
 	if got := results[0]; (got.State == document.FileRefused) != refused {
-		h.Fatalf("the reload of %v gives %s (%v) after %+v", w.file, got.State, got.Error, w.revisions)
+		h.Fatalf("the reload of %v gives %s (%v) after %+v; %v was loaded at revision %d", w.file, got.State, got.Error, w.revisions, w.loaded, w.loadedAt)
 	} else if changed && !refused {
 		h.wantRunning(w.file.text())
 	}
@@ -131,6 +135,7 @@ func (w *week) rollBack(h *host) {
 		}
 	}
 	w.revisions = append(w.revisions, next)
+	w.kindsAreLost = w.kindsAreLost || undone.isRollback && h.view().Level() < state.EntryLevel
 	h.rollBack()
 }
 
@@ -151,6 +156,7 @@ func (w *week) step() {
 		w.load(h, w.dice.IntN(2) == 0)
 	case action < 7 && len(w.revisions) > 1 && w.running().version != w.revisions[len(w.revisions)-2].version:
 		w.rollBack(h)
+	case action < 9 && w.kindsAreLost:
 	case action < 8:
 		w.serial++
 		v := []version{w.file, w.running().version}[w.dice.IntN(2)]
