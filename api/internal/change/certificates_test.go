@@ -90,19 +90,23 @@ backend "b" { servers = "192.0.2.1:1883" }`))
 func TestACertificateThatOrdinaryClientsRefuseIsAnOutage(t *testing.T) {
 	pairs := func(leaves ...certtest.Leaf) (all []state.CertificatePair) {
 		for _, l := range leaves {
-			l.Names = []string{"a.test"}
+			if l.Names == nil {
+				l.Names = []string{"a.test"}
+			}
 			chain, _ := l.PEM(t)
 			all = append(all, state.CertificatePair{Algorithm: certkind.Of(l.Issue(t).Leaf), Chain: chain})
 		}
 		return all
 	}
 	valid, future, mldsa := certtest.Leaf{}, certtest.Leaf{From: certtest.Day}, certtest.Leaf{Key: "ML-DSA"}
+	misnamed := certtest.Leaf{Names: []string{"b.test"}, From: certtest.Day}
 	for _, c := range []struct {
 		before, after state.Certificate
 		want          string
 	}{
 		{state.Certificate{Pairs: pairs(valid)}, state.Certificate{Pairs: pairs(future), Replaced: pairs(valid)}, ""},
 		{state.Certificate{Pairs: pairs(future), Replaced: pairs(valid)}, state.Certificate{Pairs: pairs(future), Replaced: pairs(future)}, "is not valid before"},
+		{state.Certificate{Pairs: pairs(valid)}, state.Certificate{Pairs: pairs(misnamed), Replaced: pairs(valid)}, "no certificate for a.test"},
 		{state.Certificate{Pairs: pairs(valid, mldsa)}, state.Certificate{Pairs: pairs(mldsa)}, "no certificate for a.test"},
 		{state.Certificate{Pairs: pairs(valid, mldsa)}, state.Certificate{Pairs: pairs(valid)}, ""},
 	} {
