@@ -71,13 +71,10 @@ func validNames(all []document.CertificateStatus, now time.Time) map[nameKind]bo
 // certificate stands.
 func askedNames(f *config.Frontend) func(name string) bool {
 	sites := f.Sites()
-	anyHost := sites == nil || f.Backend != "" ||
-		slices.ContainsFunc(f.Routes, func(r *config.Route) bool { return r.Site == nil }) ||
-		slices.ContainsFunc(f.Passages, func(p *config.Passage) bool { return p.Site == nil })
+	anyHost := servesAnyHost(f, sites)
 	names := map[string]bool{}
 	var endings []string // of the hosts with a wildcard
 	for _, site := range sites {
-		anyHost = anyHost || site.Hosts == nil
 		for _, host := range site.Hosts {
 			_, parent, _ := strings.Cut(host, ".")
 			names[strings.Trim(host, "[]")], names["*."+parent] = true, true
@@ -89,4 +86,12 @@ func askedNames(f *config.Frontend) func(name string) bool {
 	return func(name string) bool {
 		return anyHost || names[name] || slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(name, ending) })
 	}
+}
+
+// servesAnyHost reports whether f may serve hosts that none of its sites names.
+func servesAnyHost(f *config.Frontend, sites []*config.Site) bool {
+	return sites == nil || f.Backend != "" ||
+		slices.ContainsFunc(f.Routes, func(r *config.Route) bool { return r.Site == nil }) ||
+		slices.ContainsFunc(f.Passages, func(p *config.Passage) bool { return p.Site == nil }) ||
+		slices.ContainsFunc(sites, func(site *config.Site) bool { return site.Hosts == nil })
 }

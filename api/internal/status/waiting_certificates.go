@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skeinlb/skein/api/document"
+	"github.com/skeinlb/skein/internal/config"
 	"github.com/skeinlb/skein/internal/fact"
 	"github.com/skeinlb/skein/internal/proto/certkind"
 )
@@ -45,15 +46,55 @@ func isAddress(name string) bool {
 	return err == nil
 }
 
-// judgeWaiting reports a chain that is not valid yet, unless others serve its names until then.
-func (s *summary) judgeWaiting(c *document.CertificateStatus, chain document.ChainStatus, served map[userName]time.Time) {
+// namesAt returns the hosts of the user's sites that a chain covers, and the further names of the
+// chain that the user's clients may ask for.
+func namesAt(conf *config.Config, user string, chain document.ChainStatus) (hosts, further []string) {
+	for _, name := range chain.Names {
+		further = append(further, strings.ToLower(name))
+	}
+	at := slices.IndexFunc(conf.Frontends, func(f *config.Frontend) bool { return f.Name == user })
+	if at < 0 {
+		return nil, further
+	}
+	sites := conf.Frontends[at].Sites()
+	open := servesAnyHost(conf.Frontends[at], sites)
+	for _, site := range sites {
+		for _, host := range site.Hosts {
+			host = strings.Trim(host, "[]")
+			open = open || strings.Contains(host, "*")
+			if _, parent, _ := strings.Cut(host, "."); slices.Contains(further, host) || slices.Contains(further, "*."+parent) {
+				hosts = append(hosts, host)
+			}
+		}
+	}
+	if hosts != nil && !open {
+		return hosts, nil
+	}
+	return hosts, further
+}
+
+// judgeWaiting reports a chain that is not valid yet, unless others serve its names until then. A
+// renewal may bring a further name. Unless a site has that name, its lack is only a warning.
+func (s *summary) judgeWaiting(conf *config.Config, c *document.CertificateStatus, chain document.ChainStatus, served map[userName]time.Time) {
 	var ends []time.Time // of what serves each of its names at each user
+	var unserved string
 	for _, user := range c.UsedBy {
-		for _, name := range chain.Names {
-			name = strings.ToLower(name)
+		until := func(name string) time.Time {
 			_, parent, _ := strings.Cut(name, ".")
 			others := []time.Time{chain.PreviousNotAfter, served[userName{user, name}], served[userName{user, "*." + parent}]}
-			ends = append(ends, slices.MaxFunc(others, time.Time.Compare))
+			return slices.MaxFunc(others, time.Time.Compare)
+		}
+		hosts, further := namesAt(conf, user, chain)
+		renews := slices.ContainsFunc(slices.Concat(hosts, further), func(name string) bool { return !until(name).IsZero() })
+		for _, host := range hosts {
+			ends = append(ends, until(host))
+		}
+		for _, name := range further {
+			if end := until(name); end.IsZero() && renews {
+				unserved = name
+			} else {
+				ends = append(ends, end)
+			}
 		}
 	}
 	end := chain.PreviousNotAfter // A client certificate may have no name.
@@ -70,5 +111,8 @@ func (s *summary) judgeWaiting(c *document.CertificateStatus, chain document.Cha
 	case end.Before(chain.NotBefore):
 		s.alarm(fact.CertificateExpiring, subject, hint, "certificate %q (%s) is not valid before %s, and the one in its place expires on %s",
 			c.Name, chain.Key, begins, end.UTC().Format(moment))
+	case unserved != "":
+		s.mildAlarm(fact.CertificateExpiring, subject, hint, "certificate %q (%s) is not valid before %s, and no other has its name %s",
+			c.Name, chain.Key, begins, unserved)
 	}
 }

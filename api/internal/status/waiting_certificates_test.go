@@ -3,6 +3,7 @@ package status
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -78,6 +79,40 @@ func TestStatusKnowsWhichOfTwoCertificatesIsServed(t *testing.T) {
 		}
 		if alarms, ok := judged(v); alarms != c.alarms || ok != c.ok {
 			t.Errorf("%s: got the alarms %q and OK = %v, want %q and %v", c.what, alarms, ok, c.alarms, c.ok)
+		}
+	}
+}
+
+func TestAWaitingRenewalWithFurtherNamesIsNoOutage(t *testing.T) {
+	const early, expiring = "certificate_not_yet_valid", "certificate_expiring"
+	for _, c := range []struct{ sites, names, alarms string }{
+		{"www.shop.test", "www.shop.test shop.test", ""},
+		{"www.shop.test", "*.shop.test", ""},
+		{"www.shop.test shop.test", "www.shop.test shop.test", early},
+		{"www.shop.test api.shop.test", "*.shop.test", early},
+		{"*.shop.test", "*.shop.test", early},
+		{"*.shop.test", "www.shop.test api.shop.test", expiring},
+		{"", "www.shop.test shop.test", expiring},
+		{"", "shop.test", early},
+	} {
+		v := viewWith(t, `"*"`, "")
+		if c.sites != "" {
+			var text []byte
+			for host := range strings.FieldsSeq(c.sites) {
+				text = fmt.Appendf(text, "site %q {\ncertificates = \"*\"\nservers = \"192.0.2.1:80\"\n}\n", host)
+			}
+			conf, found := config.Parse("edge.hcl", text)
+			if conf == nil {
+				t.Fatal(found)
+			}
+			v = &state.View{Config: conf, Scope: state.ScopeOf(conf)}
+		}
+		v.Certificates = []state.Certificate{
+			{Name: "a", Pairs: storedPairs(t, certtest.Leaf{})},
+			{Name: "b", Pairs: storedPairs(t, certtest.Leaf{Names: strings.Fields(c.names), From: 3 * certtest.Day, Until: 300 * certtest.Day})},
+		}
+		if alarms, ok := judged(v); alarms != c.alarms || ok != (c.alarms != early) {
+			t.Errorf("%+v: got the alarms %q and OK = %v", c, alarms, ok)
 		}
 	}
 }
