@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/skeinlb/skein/engine/internal/coding"
+	"github.com/skeinlb/skein/engine/internal/once"
 )
 
 type awaitedClient struct {
@@ -33,5 +34,35 @@ func TestAClientKeepsItsDeadlineUnlessItOnlyWaitsForTheCompressor(t *testing.T) 
 		if filter.Await(c.what); client.awaited != c.want {
 			t.Errorf("%+v: got %v", c, client.awaited)
 		}
+	}
+}
+
+// byteClient always has room for one more byte, so it never resumes its exchange.
+type byteClient struct {
+	Client
+	got int
+}
+
+func (c *byteClient) Room() int { return 1 }
+
+func (c *byteClient) Write(p Piece) bool {
+	c.got += len(p.Data)
+	return true
+}
+
+func TestAStoredBodyAsksForAnotherTurnAfterItsShare(t *testing.T) {
+	store, client, g := new(once.Store), new(byteClient), new(Group)
+	defer store.Clear()
+	c := compressor{Client: client, x: &Exchange{g: g}, ended: true}
+	defer c.once.Close()
+	plain := []byte("plain")
+	for i := 0; i < 100 && c.once.State() != once.Comparing; i++ {
+		c.once.Copy(plain)
+		c.once.Keep(make([]byte, 2*fairPieces))
+		c.once.Open(store, 1, int64(len(plain)), coding.Gzip, 0)
+	}
+	c.once.Compare(plain, true)
+	if !c.push() || client.got != fairPieces || g.Turns() != 1 {
+		t.Errorf("got %d pieces and %d turns, want %d and 1", client.got, g.Turns(), fairPieces)
 	}
 }
