@@ -66,7 +66,10 @@ func (r realRow) start(s *stage, peers ...*peer) error {
 	for _, p := range peers {
 		if err == nil && r.warm > 0 {
 			const length = 2 * time.Second
-			_, err = r.ask(s, p, float64(r.warm)/length.Seconds(), length)
+			// skein improves popular bodies with a tenth of a core, which takes some seconds.
+			for turn := 0; turn < 4 && err == nil; turn++ {
+				_, err = r.ask(s, p, float64(r.warm)/length.Seconds(), length)
+			}
 		}
 	}
 	return err

@@ -342,7 +342,7 @@ func (c *compressor) Expired() {
 	from := c.Client
 	switch {
 	case c.once.State() == once.Comparing:
-		c.once.Replay()
+		c.once.TimeOut(c.x.g.Loop.Now())
 		c.keeps = true
 		c.queue()
 	case c.queued: // it is not the server who pauses

@@ -2,6 +2,7 @@ package once
 
 import (
 	"bytes"
+	"sync/atomic"
 
 	"github.com/skeinlb/skein/engine/internal/cache"
 	"github.com/skeinlb/skein/engine/internal/coding"
@@ -29,6 +30,8 @@ type Body struct {
 	object *cache.Object // on loan
 	at     cache.Reader
 	left   int64 // So many bytes are still to come from the server, or from Next.
+
+	timeouts *atomic.Uint32 // A hit clears this count; nil: The key has none.
 }
 
 // Open begins a response whose plain body has that length. now is in nanoseconds. b must be
@@ -40,6 +43,13 @@ func (b *Body) Open(s *Store, r Resource, length int64, c coding.Coding, now int
 	*b = Body{key: keyOf(r, length, c), store: s, bodies: s.bodies.Load(), left: length}
 	k := b.key.inCache()
 	if b.bodies != nil {
+		slot, _, count := s.timeouts.count(k.Hash, now)
+		if count == maxTimeouts {
+			return
+		}
+		if count > 0 {
+			b.timeouts = slot
+		}
 		b.object = b.bodies.Find(k, cache.Asked{})
 	}
 	switch {
@@ -114,17 +124,25 @@ func (b *Body) Compare(data []byte, last bool) {
 	switch {
 	case !equal:
 		b.bodies.Remove(b.object)
-		b.Replay()
+		b.replay()
 	case last:
 		b.state, b.left = Sending, b.object.Size()-b.key.length()
+		if b.timeouts != nil {
+			b.timeouts.Store(0)
+		}
 		b.noteUse()
 	default:
 		b.left = left
 	}
 }
 
-// Replay gives up Comparing, and leaves the stored body to other responses.
-func (b *Body) Replay() {
+// TimeOut gives up Comparing for a slow server, and leaves the stored body to other responses.
+func (b *Body) TimeOut(now int64) {
+	b.store.timeouts.note(b.key.inCache().Hash, now)
+	b.replay()
+}
+
+func (b *Body) replay() {
 	b.state, b.at, b.left = Replaying, cache.Reader{}, b.key.length()-b.left
 }
 

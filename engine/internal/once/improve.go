@@ -53,7 +53,7 @@ func (b *Body) noteUse() {
 		uses.Store(improveAfter + 1)
 		b.object.Acquire() // It cannot fail, because b has the object on loan.
 		plain := Body{key: b.key, store: b.store, bodies: b.bodies, object: b.object}
-		plain.Replay()
+		plain.replay()
 		go improver.run(plain.improve)
 	}
 }

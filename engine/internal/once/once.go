@@ -8,6 +8,8 @@ package once
 import (
 	"sync/atomic"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/skeinlb/skein/engine/internal/cache"
 )
 
@@ -32,6 +34,7 @@ type Store struct {
 	copying   atomic.Int64 // the sum of the lengths of the bodies that are Copying
 	improver  improver
 	sightings sightings
+	timeouts  timeouts
 }
 
 // Bound lets s use at most so many bytes from now on, and returns how many it occupies. A body that
@@ -70,13 +73,20 @@ func (s *Store) reserve(length int64) bool {
 	return true
 }
 
-// open returns the bodies, or nil if the kernel has no memory for them.
+// open returns the bodies, or nil if there is no memory for them.
 func (s *Store) open() *cache.Cache {
-	if s.bodies.Load() == nil {
+	if s.bodies.Load() == nil && !limitsMappings() {
 		c, err := cache.New(maxMemory)
 		if err == nil && !s.bodies.CompareAndSwap(nil, c) { // Another loop was faster.
 			c.Close()
 		}
 	}
 	return s.bodies.Load()
+}
+
+// limitsMappings reports whether the process has a limit on its data. That counts the whole mapping
+// of a store, also what Bound has given back, so the heap could run out first.
+func limitsMappings() bool {
+	var data unix.Rlimit
+	return unix.Getrlimit(unix.RLIMIT_DATA, &data) == nil && data.Cur != unix.RLIM_INFINITY
 }

@@ -2,6 +2,7 @@ package once
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -9,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/skeinlb/skein/engine/internal/coding"
 	"github.com/skeinlb/skein/engine/internal/coding/codingtest"
@@ -272,4 +275,41 @@ func TestLoopsShareAStore(t *testing.T) {
 		})
 	}
 	loops.Wait()
+}
+
+func TestABodyThatAlwaysArrivesSlowlyIsNotHeldBackForLong(t *testing.T) {
+	s, plain := newStore(t), words()
+	store(s, 1, plain)
+	timeOut := func(times int) {
+		t.Helper()
+		for range times {
+			var b Body
+			if b.Open(s, 1, int64(len(plain)), coding.Gzip, 0); b.State() != Comparing {
+				t.Fatalf("got the state %d, want Comparing", b.State())
+			}
+			b.TimeOut(0)
+			b.Close()
+		}
+	}
+	timeOut(maxTimeouts - 1)
+	serve(s, 1, plain, 0)
+	timeOut(maxTimeouts)
+	if got := serve(s, 1, plain, 0); got != Unrelated {
+		t.Errorf("got the state %d after %d timeouts in a row, want Unrelated", got, maxTimeouts)
+	}
+	if got := serve(s, 1, plain, sightingPeriod); got == Unrelated {
+		t.Error("the body takes no part in the next period either")
+	}
+}
+
+func TestALimitOnDataLeavesNoRoomForAStore(t *testing.T) {
+	var before unix.Rlimit
+	if err := errors.Join(unix.Getrlimit(unix.RLIMIT_DATA, &before), unix.Setrlimit(unix.RLIMIT_DATA, &unix.Rlimit{Cur: 1 << 46, Max: before.Max})); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = unix.Setrlimit(unix.RLIMIT_DATA, &before) }() // It is below the same maximum.
+	s := newStore(t)
+	if store(s, 1, words()); s.bodies.Load() != nil {
+		t.Error("the store has mapped its memory")
+	}
 }
