@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -12,18 +13,19 @@ import (
 
 // KeepShutOut returns cmd without the entries whose end would undo an earlier command's shutting out.
 // A list has one entry for each network, so that end would leave only what the file says. Of two
-// entries that both shut out, the later end counts, as for bans. One that admits is refused.
+// entries that both only shut out, the later end counts, as for bans. One that admits is refused.
 func KeepShutOut(v *state.View, cmd state.SetList) (state.SetList, error) {
 	if cmd.Until.IsZero() || cmd.ClearAll || v.Config == nil {
 		return cmd, nil
 	}
 	var refusal error
+	refused := refusedBy(v.Config, cmd.List)
 	without := func(networks []netip.Prefix, in bool) []netip.Prefix {
 		return slices.DeleteFunc(slices.Clone(networks), func(p netip.Prefix) bool {
 			earlier, found := v.ListEntry(cmd.List, p)
 			ends := found && earlier.Outlasts(cmd.Until) && !slices.Contains(cmd.Clear, p)
-			undoes := ends && changesAtItsEnd(v, cmd.List, earlier) && shutsOut(v.Config, cmd.List, earlier.In)
-			if undoes && earlier.In != in && refusal == nil {
+			undoes := ends && changesAtItsEnd(v, cmd.List, earlier) && refused.shutsOut(earlier.In)
+			if undoes && (earlier.In != in || refused.members && refused.others) && refusal == nil {
 				refusal = refuseTimedEntry(cmd.List, p, earlier)
 			}
 			return undoes
@@ -40,33 +42,47 @@ func changesAtItsEnd(v *state.View, list string, e state.ListEntry) bool {
 	return v.InList(list, e.Prefix, e.Prefix) != e.In || l != nil && l.Source != nil
 }
 
-// shutsOut reports whether clients are refused somewhere because they are in a list, or because
-// they are not. Where the use of a list does not show that, a removal counts.
-func shutsOut(c *config.Config, list string, in bool) bool {
-	var refusesMembers, refusesOthers bool
-	note := func(when *config.Cond, refuses bool) {
+// refusedClients says whether clients are refused somewhere because they are in a list, and because
+// they are not.
+type refusedClients struct{ members, others bool }
+
+// shutsOut reports whether an entry that adds, or one that removes, shuts clients out. Where the use
+// of a list does not show that, a removal counts.
+func (r refusedClients) shutsOut(in bool) bool {
+	if in {
+		return r.members
+	}
+	return r.others || !r.members
+}
+
+// refusedBy reads the uses of a list. Logins, limits and other routes count only for a list that
+// refuses nobody outright, because an allow list may also choose a limit.
+func refusedBy(c *config.Config, list string) refusedClients {
+	var outright, hinted refusedClients
+	note := func(when *config.Cond, refuses, hinders bool) {
+		r := &hinted
+		if refuses {
+			r = &outright
+		}
 		for leaf, negated := range when.Comparisons() {
 			if leaf.Op == config.InList && leaf.Value == list {
-				refusesMembers = refusesMembers || refuses != negated
-				refusesOthers = refusesOthers || refuses == negated
+				r.members = r.members || (refuses || hinders) != negated
+				r.others = r.others || (refuses || hinders) == negated
 			}
 		}
 	}
 	for _, f := range c.Frontends {
-		refusesMembers = refusesMembers || slices.Contains(f.Deny, list)
-		refusesOthers = refusesOthers || slices.Contains(f.Allow, list)
+		outright.members = outright.members || slices.Contains(f.Deny, list)
+		outright.others = outright.others || slices.Contains(f.Allow, list)
 		for _, r := range f.Routes {
-			note(r.When, r.Drop != config.Answered || r.Respond != nil && r.Respond.Status >= 400)
+			note(r.When, r.Drop != config.Answered || r.Respond != nil && r.Respond.Status >= 400, false)
 		}
 		for _, r := range f.Rules {
-			note(r.Refused, true)
-			note(r.When, r.Refused != nil || r.Auth != "" || r.Limits != nil)
+			note(r.Refused, true, false)
+			note(r.When, r.Refused != nil, r.Auth != "" || r.Limits != nil)
 		}
 	}
-	if in {
-		return refusesMembers
-	}
-	return refusesOthers || !refusesMembers
+	return cmp.Or(outright, hinted)
 }
 
 func refuseTimedEntry(list string, p netip.Prefix, earlier state.ListEntry) error {

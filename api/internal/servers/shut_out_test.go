@@ -87,7 +87,7 @@ func TestARevisionThatShutsSomebodyOutHasNoStandingWatch(t *testing.T) {
 		r := newGuarded(t)
 		notes, err := r.edit(c.old, c.with)
 		watched := r.view().Unconfirmed != nil
-		if err != nil || watched != (c.why == "") || !watched && !(strings.Contains(notes, "not watched") && strings.Contains(notes, c.why)) {
+		if err != nil || watched != (c.why == "") || !watched && (!strings.Contains(notes, "not watched") || !strings.Contains(notes, c.why)) {
 			t.Errorf("%s: watched is %v, with the notes %q and %v; want %q", name, watched, notes, err, c.why)
 		}
 	}
@@ -135,6 +135,25 @@ func TestTheEndOfAnEntryLetsNobodyInWhomACommandHasShutOut(t *testing.T) {
 		}
 		if got := r.view().Lists[c.list][0]; got.Until.IsZero() != c.lasts {
 			t.Errorf("%+v: got the entry %+v", c, got)
+		}
+	}
+}
+
+func TestAShorterEntryCountsUnlessItsListOnlyShutsOut(t *testing.T) {
+	for use, refused := range map[string]bool{
+		"rule \"partners\" {\nwhen = in_list(client, \"office\")\nlimit = \"requests\"\n}": false,
+		`deny = "office"`: true, // One site admits the list and one refuses it, so the user has to decide.
+	} {
+		r := newGuarded(t)
+		r.apply("edge.hcl", guarded+"site \"http://new.test\" {\nservers = \"192.0.2.4:80\"\n"+use+"\n}\n")
+		add := func(seconds int64) error {
+			_, err := r.api.SetList(t.Context(), "office", document.ListRequest{Add: []string{"203.0.113.9"}, ExpiresSeconds: seconds})
+			return err
+		}
+		r.must(nil, add(7200))
+		err := add(60)
+		if left := time.Until(r.view().Lists["office"][0].Until); (err != nil) != refused || (left > time.Hour) != refused {
+			t.Errorf("%s: got %v, and the entry lasts %v", use, err, left)
 		}
 	}
 }

@@ -66,6 +66,16 @@ func (a *attempt) isFromFiles(s secret) bool {
 	return strings.HasPrefix(have.By, state.FilesAuthor)
 }
 
+// undoneValue returns what `secret rollback` has undone, or nil if that is not the last change.
+func (a *attempt) undoneValue(s secret) []byte {
+	have, _ := a.view.Secret(s.Name)
+	if !a.view.IsReverted(have) {
+		return nil
+	}
+	value, _ := s.keys.Open(state.SecretPurpose(s.Name), have.Replaced)
+	return value
+}
+
 // valueToApply returns the file, or the cluster's version with the edit of an outdated copy.
 func (a *attempt) valueToApply() []byte {
 	s, isPasswordFile := a.passwordFile()
@@ -73,9 +83,9 @@ func (a *attempt) valueToApply() []byte {
 	if !isPasswordFile || !edited || a.stored.sum == "" || a.loaded.Sum == a.stored.sum {
 		return a.text
 	}
-	base := a.loaded.loadedLines()
-	// After `secret rollback` an edit is the correction of this very file, with all its good lines.
-	if have, _ := a.view.Secret(s.Name); len(base) == 0 || a.view.IsReverted(have) {
+	base, undone := a.loaded.loadedLines(), a.undoneValue(s)
+	// An edit of the very copy that was rolled back is its correction, with all its good lines.
+	if len(base) == 0 || undone != nil && s.sum(undone) == a.loaded.Sum {
 		return a.text
 	}
 	inForce, own := plaintext.Logins(a.storedValue(s)), plaintext.Logins(a.text)
@@ -93,14 +103,18 @@ func (a *attempt) valueToApply() []byte {
 			merged = append(merged, l)
 		}
 	}
-	if a.isFromFiles(s) { // The file still replaces what `secret set` has added.
-		for _, name := range nodefile.LockedUsers(s.File) {
-			listed[name] = true
-		}
-		for _, l := range inForce {
-			if !listed[l.Name] && base[l.Name] == "" {
-				merged = append(merged, l)
-			}
+	// The users of another host's file stay, but not those of `secret set`. Nor do those that only a
+	// rollback has brought back, because this host may have removed them on purpose.
+	ofOthers := plaintext.Logins(undone)
+	if a.isFromFiles(s) {
+		ofOthers = inForce
+	}
+	for _, name := range nodefile.LockedUsers(s.File) {
+		listed[name] = true
+	}
+	for _, l := range ofOthers {
+		if l.Hash = hashes[l.Name]; l.Hash != "" && !listed[l.Name] && base[l.Name] == "" {
+			merged = append(merged, l)
 		}
 	}
 	if slices.Equal(merged, own) {

@@ -130,6 +130,17 @@ func TestTheCorrectionOfARolledBackPasswordFileAppliesWhole(t *testing.T) {
 	})
 }
 
+func TestARollbackLeavesTheOtherHostsPasswordFileOutdated(t *testing.T) {
+	withPasswordFiles(t, func(a, b *host) {
+		a.editUsers("ann eve")
+		a.editUsers("eve")
+		_, err := a.api().RollBackSecret(a.Context(), "db")
+		a.must(err)
+		b.editUsers("ann bob carl")
+		b.wantUsers("ann carl eve")
+	})
+}
+
 func TestNoHintCopiesAFileThatHasARemovedUser(t *testing.T) {
 	withPasswordFiles(t, func(a, b *host) {
 		a.editUsers("ann bob dora")

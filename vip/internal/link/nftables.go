@@ -21,7 +21,7 @@ var errUnanswered = errors.New("the kernel had no memory for its response")
 func OpenRules(more ...nftables.SockOption) (*nftables.Conn, error) {
 	widen := func(c *netlink.Conn) error {
 		_ = c.SetWriteBuffer(1 << 20) // a batch is one datagram; one that is too large is an error later
-		_ = c.SetReadBuffer(1 << 20)  // The kernel echoes each rule, and acknowledges each message.
+		_ = c.SetReadBuffer(1 << 20)  // The kernel echoes each rule.
 		return nil
 	}
 	c, err := nftables.New(nftables.WithSockOptions(append([]nftables.SockOption{widen}, more...)...))
