@@ -39,6 +39,7 @@ type ChainStatus struct {
 
 	SupersededBy     string    `json:"superseded_by,omitempty"`     // the renewal that certificates = "*" chooses instead
 	PreviousNotAfter time.Time `json:"previous_not_after,omitzero"` // the end of the replaced chain that is served until not_before
+	PreviousNames    []string  `json:"previous_names,omitempty"`    // the names of that chain
 }
 
 // CertificateList and CertificateDocument are the documents at /v1/certificates and below.

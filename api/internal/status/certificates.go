@@ -104,7 +104,7 @@ func certificateStatus(v *state.View, c state.Certificate, usedBy []string, now 
 			ch.Fingerprint, ch.NotBefore, ch.NotAfter, ch.Length = info.Fingerprint, info.NotBefore, info.NotAfter, info.Length
 			ch.EndsWith = info.EndsWith
 			if _, previous, waits := c.StandIn(p, now); waits {
-				ch.PreviousNotAfter = previous.NotAfter
+				ch.PreviousNotAfter, ch.PreviousNames = previous.NotAfter, slices.Clone(previous.Names)
 			}
 			// The end of an ordered post-quantum chain is no more than a warning.
 			counts := cs.Renewal == nil || !certkind.IsPostQuantum(p.Algorithm)

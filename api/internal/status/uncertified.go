@@ -13,7 +13,8 @@ import (
 
 // UncertifiedHosts takes the result of View.Certified. It returns the sites by those of their
 // hosts for which their frontend has no certificate. One that has expired or is being ordered
-// counts, because it has alarms of its own.
+// counts, because it has alarms of its own. While a chain waits for its time, a host needs a
+// certificate both now and once that chain has begun.
 func UncertifiedHosts(c *config.Config, certificates []document.CertificateStatus) map[string]*config.Site {
 	uncertified, chains := map[string]*config.Site{}, map[string][]document.ChainStatus{}
 	for _, one := range certificates {
@@ -23,20 +24,23 @@ func UncertifiedHosts(c *config.Config, certificates []document.CertificateStatu
 		if f.TLS == nil || slices.ContainsFunc(c.Maps, func(m *config.Map) bool { return config.CertifiedBy(f, m) }) {
 			continue
 		}
-		certified := map[string]bool{}
+		now, later := certifiedNames{}, certifiedNames{}
 		for _, certificate := range f.TLS.Certificates {
-			names := config.ManagedNames(certificate)
+			ordered := config.ManagedNames(certificate)
+			now.add(ordered)
+			later.add(ordered)
 			for _, chain := range chains[certificate] {
-				names = append(slices.Clip(names), chain.Names...)
-			}
-			for _, name := range names {
-				certified[strings.ToLower(strings.TrimSuffix(name, "."))] = true
+				later.add(chain.Names)
+				if chain.PreviousNotAfter.IsZero() {
+					now.add(chain.Names)
+				} else {
+					now.add(chain.PreviousNames)
+				}
 			}
 		}
 		for _, site := range f.Sites() {
 			for _, host := range site.Hosts {
-				_, parent, _ := strings.Cut(host, ".")
-				fits := certified[strings.Trim(host, "[]")] || certified["*."+parent]
+				fits := now.covers(host) && later.covers(host)
 				// Certificates for single hosts may cover all that a pattern is used for.
 				if !fits && !site.Plain && site.Passthrough == "" && !strings.Contains(host, "*") {
 					uncertified[host] = site
@@ -45,6 +49,20 @@ func UncertifiedHosts(c *config.Config, certificates []document.CertificateStatu
 		}
 	}
 	return uncertified
+}
+
+// certifiedNames is a set of the names of certificates, in lower case.
+type certifiedNames map[string]bool
+
+func (c certifiedNames) add(names []string) {
+	for _, name := range names {
+		c[strings.ToLower(strings.TrimSuffix(name, "."))] = true
+	}
+}
+
+func (c certifiedNames) covers(host string) bool {
+	_, parent, _ := strings.Cut(host, ".")
+	return c[strings.Trim(host, "[]")] || c["*."+parent]
 }
 
 // judgeCertificateNames raises one alarm for all such hosts. It is only advice, because a CDN in

@@ -81,11 +81,17 @@ func (s *summary) judgeWaiting(conf *config.Config, c *document.CertificateStatu
 	for _, user := range c.UsedBy {
 		until := func(name string) time.Time {
 			_, parent, _ := strings.Cut(name, ".")
-			others := []time.Time{chain.PreviousNotAfter, served[userName{user, name}], served[userName{user, "*." + parent}]}
+			others := []time.Time{served[userName{user, name}], served[userName{user, "*." + parent}]}
+			fits := func(n string) bool { return strings.EqualFold(n, name) || strings.EqualFold(n, "*."+parent) }
+			// A backend presents its chain whatever the names are.
+			if strings.HasPrefix(user, backendUser) || slices.ContainsFunc(chain.PreviousNames, fits) {
+				others = append(others, chain.PreviousNotAfter)
+			}
 			return slices.MaxFunc(others, time.Time.Compare)
 		}
 		hosts, further := namesAt(conf, user, chain)
-		renews := slices.ContainsFunc(slices.Concat(hosts, further), func(name string) bool { return !until(name).IsZero() })
+		isServed := func(name string) bool { return !until(name).IsZero() }
+		renews := !chain.PreviousNotAfter.IsZero() || slices.ContainsFunc(slices.Concat(hosts, further), isServed)
 		for _, host := range hosts {
 			ends = append(ends, until(host))
 		}

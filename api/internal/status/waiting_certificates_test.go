@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -113,6 +114,38 @@ func TestAWaitingRenewalWithFurtherNamesIsNoOutage(t *testing.T) {
 		}
 		if alarms, ok := judged(v); alarms != c.alarms || ok != (c.alarms != early) {
 			t.Errorf("%+v: got the alarms %q and OK = %v", c, alarms, ok)
+		}
+	}
+}
+
+// The chain of a certificate has been replaced by one that is not valid yet, and has other names.
+func TestAWaitingRenewalHidesNoMissingCertificate(t *testing.T) {
+	const early, expiring = "certificate_not_yet_valid", "certificate_expiring"
+	for _, c := range []struct{ sites, previous, waiting, alarms, uncertified string }{
+		{"a.test b.test", "a.test", "a.test b.test", early, "b.test"},
+		{"a.x.test b.x.test", "a.x.test", "*.x.test", early, "b.x.test"},
+		{"a.x.test b.x.test", "*.X.test", "a.x.test b.x.test", "", ""},
+		{"a.test", "a.test", "a.test b.test", "", ""},
+		{"a.test b.test", "a.test b.test", "a.test", "", "b.test"},
+		{"a.test", "a.test", "b.test", expiring, "a.test"},
+	} {
+		var text []byte
+		for host := range strings.FieldsSeq(c.sites) {
+			text = fmt.Appendf(text, "site %q {\ncertificates = \"a\"\nservers = \"192.0.2.1:80\"\n}\n", host)
+		}
+		conf, found := config.Parse("edge.hcl", text)
+		if conf == nil {
+			t.Fatal(found)
+		}
+		v := &state.View{Config: conf, Scope: state.ScopeOf(conf), Certificates: []state.Certificate{{
+			Name:     "a",
+			Pairs:    storedPairs(t, certtest.Leaf{Names: strings.Fields(c.waiting), From: 3 * certtest.Day, Until: 300 * certtest.Day}),
+			Replaced: storedPairs(t, certtest.Leaf{Names: strings.Fields(c.previous)}),
+		}}}
+		alarms, _ := judged(v)
+		hosts := slices.Sorted(maps.Keys(UncertifiedHosts(v.Certified(), Certificates(v, time.Now()))))
+		if alarms != c.alarms || strings.Join(hosts, " ") != c.uncertified {
+			t.Errorf("%+v: got the alarms %q, and no certificate for %q", c, alarms, hosts)
 		}
 	}
 }
