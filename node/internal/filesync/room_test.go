@@ -68,7 +68,7 @@ func TestAFullStoreLosesTheOldestCertificateWhoseFileIsGone(t *testing.T) {
 
 func TestAFileThatOrdinaryClientsCannotUseReplacesNoOtherKindOfKey(t *testing.T) {
 	for what, next := range map[string]certtest.Leaf{
-		"ML-DSA": {Key: "ML-DSA"}, "an MTC": {MTC: []byte{1}}, "one that is not valid yet": {Key: "RSA", From: certtest.Day},
+		"ML-DSA": {Key: "ML-DSA"}, "an MTC": {MTC: []byte{1}},
 		"an older ML-DSA one, on another host": {Key: "ML-DSA", From: -9 * certtest.Day},
 	} {
 		withHosts(t, func(a, b *host) {
@@ -88,4 +88,23 @@ func TestAFileThatOrdinaryClientsCannotUseReplacesNoOtherKindOfKey(t *testing.T)
 			}
 		})
 	}
+}
+
+// The old chain is served until the new one begins, and has to go then, even after a restart.
+func TestAFileOfAnotherKeyTypeIsAppliedOnceItIsValid(t *testing.T) {
+	withHosts(t, func(a, _ *host) {
+		first := a.writeCertificate(a.ecdsaKey(), 3)
+		a.start()
+		chain, key := certtest.Leaf{Key: "RSA", Names: []string{"a.test"}, From: time.Minute}.PEM(t)
+		a.write("chain.pem", string(chain))
+		a.write("key.pem", string(key))
+		a.wantAlarm("is not valid before")
+		a.start()
+		a.wantAlarm("is not valid before")
+		if got, _ := a.view().Certificate("shop"); len(got.Pairs) != 1 || string(got.Pairs[0].Chain) != first {
+			a.Fatalf("the cluster has %d chains, want only the valid one", len(got.Pairs))
+		}
+		time.Sleep(time.Minute)
+		a.wantChain(string(chain))
+	})
 }

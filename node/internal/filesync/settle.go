@@ -13,7 +13,9 @@ import (
 
 	"github.com/skeinlb/skein/api/document"
 	"github.com/skeinlb/skein/config"
+	"github.com/skeinlb/skein/internal/proto/certkind"
 	"github.com/skeinlb/skein/state"
+	"github.com/skeinlb/skein/state/cert"
 )
 
 // attempt carries out the rule for one file, against one view.
@@ -64,7 +66,7 @@ func (a *attempt) settle(ctx context.Context, on occasion) {
 		a.load(a.view, a.stored)
 	case verdict != apply:
 	case a.servedLocally(a.loaded.Local) && a.opts.Overlay.Alone().Get() && !a.asked:
-	case a.refusal == nil || passing(a.refusal) || news || a.asked:
+	case a.refusal == nil || passing(a.refusal) || a.early || news || a.asked:
 		a.apply(ctx)
 	}
 	switch {
@@ -129,6 +131,25 @@ func (a *attempt) leftovers() []string {
 	return nil
 }
 
+// tooEarly refuses a certificate that is not valid yet, if it replaces a chain of another key type.
+// That chain has to be served until then, and loading the file would forget that it has to go.
+func (a *attempt) tooEarly() *document.Error {
+	s, is := a.source.(certificate)
+	if !is || certkind.IsPostQuantum(a.pair.Algorithm) {
+		return nil
+	}
+	have, _ := a.view.Certificate(s.Name)
+	isReplaced := func(p state.CertificatePair) bool {
+		return p.Algorithm != a.pair.Algorithm && state.Fingerprint(p.Chain) == a.loaded.Sum && !expired(p.Chain)
+	}
+	info, _ := cert.InfoOf(a.pair.Chain) // read has parsed it.
+	if !time.Now().Before(info.NotBefore) || !slices.ContainsFunc(have.Pairs, isReplaced) {
+		return nil
+	}
+	return document.Errorf(document.CodeConflict, "skein applies it at that time, and serves the present certificate until then",
+		"it has another type of key, and is not valid before %s", info.NotBefore.UTC().Format("2006-01-02 at 15:04 MST"))
+}
+
 // load remembers the file as loaded. cluster is its comparison with v.
 func (a *attempt) load(v *state.View, cluster stored) {
 	a.refusal = nil
@@ -143,7 +164,9 @@ func (a *attempt) load(v *state.View, cluster stored) {
 }
 
 func (a *attempt) apply(ctx context.Context) {
-	a.refusal = cmp.Or(a.objection(ctx), a.unavailable)
+	tooEarly := a.tooEarly()
+	a.early = tooEarly != nil
+	a.refusal = cmp.Or(tooEarly, a.objection(ctx), a.unavailable)
 	value := a.valueToApply()
 	if a.refusal == nil {
 		if err := a.submit(ctx, value); err != nil {
