@@ -78,6 +78,7 @@ func namesAt(conf *config.Config, user string, chain document.ChainStatus) (host
 func (s *summary) judgeWaiting(conf *config.Config, c *document.CertificateStatus, chain document.ChainStatus, served map[userName]time.Time) {
 	var ends []time.Time // of what serves each of its names at each user
 	var unserved string
+	beside := slices.IndexFunc(c.Chains, func(o document.ChainStatus) bool { return servesOrdinaryClients(o, s.AsOf.At) })
 	for _, user := range c.UsedBy {
 		until := func(name string) time.Time {
 			_, parent, _ := strings.Cut(name, ".")
@@ -92,6 +93,10 @@ func (s *summary) judgeWaiting(conf *config.Config, c *document.CertificateStatu
 		hosts, further := namesAt(conf, user, chain)
 		isServed := func(name string) bool { return !until(name).IsZero() }
 		renews := !chain.PreviousNotAfter.IsZero() || slices.ContainsFunc(slices.Concat(hosts, further), isServed)
+		// The frontend goes on serving a valid chain of the same certificate, whatever its names are.
+		if !renews && beside >= 0 && !strings.HasPrefix(user, backendUser) {
+			renews, ends = true, append(ends, c.Chains[beside].NotAfter)
+		}
 		for _, host := range hosts {
 			ends = append(ends, until(host))
 		}

@@ -150,6 +150,15 @@ func TestAWaitingRenewalHidesNoMissingCertificate(t *testing.T) {
 	}
 }
 
+func TestAWaitingChainBesideAValidOneOfItsCertificateIsNoOutage(t *testing.T) {
+	v := viewWith(t, `"a"`, "")
+	waiting := certtest.Leaf{Key: "RSA", Names: []string{"blog.test"}, From: 3 * certtest.Day, Until: 300 * certtest.Day}
+	v.Certificates = []state.Certificate{{Name: "a", Pairs: append(storedPairs(t, certtest.Leaf{}), storedPairs(t, waiting)...)}}
+	if alarms, ok := judged(v); alarms != "certificate_expiring" || !ok {
+		t.Errorf("got the alarms %q and OK = %v, want only a warning", alarms, ok)
+	}
+}
+
 func TestAFailingPostQuantumOrderIsOnlyAWarning(t *testing.T) {
 	const name = "acme:www.shop.example.com"
 	v := viewWith(t, `"`+name+`"`, `acme { post_quantum = "pq" }`)
