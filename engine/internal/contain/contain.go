@@ -33,7 +33,7 @@ var OwnedByLoop = map[string][]string{
 	"engine/internal/files":          {"AsNobody", "AsSelf"},
 	"engine/internal/h2":             nil,
 	"engine/internal/hello":          nil,
-	"engine/internal/jwt":            nil,
+	"engine/internal/jwt":            {"withdrawn.go"},
 	"engine/internal/matcher":        {"cache.go"},
 	"engine/internal/message":        nil,
 	"engine/internal/reading":        nil,
