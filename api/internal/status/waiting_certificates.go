@@ -78,14 +78,25 @@ func namesAt(conf *config.Config, user string, chain document.ChainStatus) (host
 func (s *summary) judgeWaiting(conf *config.Config, c *document.CertificateStatus, chain document.ChainStatus, served map[userName]time.Time) {
 	var ends []time.Time // of what serves each of its names at each user
 	var unserved string
+	beside := slices.IndexFunc(c.Chains, func(o document.ChainStatus) bool { return servesOrdinaryClients(o, s.AsOf.At) })
 	for _, user := range c.UsedBy {
 		until := func(name string) time.Time {
 			_, parent, _ := strings.Cut(name, ".")
-			others := []time.Time{chain.PreviousNotAfter, served[userName{user, name}], served[userName{user, "*." + parent}]}
+			others := []time.Time{served[userName{user, name}], served[userName{user, "*." + parent}]}
+			fits := func(n string) bool { return strings.EqualFold(n, name) || strings.EqualFold(n, "*."+parent) }
+			// A backend presents its chain whatever the names are.
+			if strings.HasPrefix(user, backendUser) || slices.ContainsFunc(chain.PreviousNames, fits) {
+				others = append(others, chain.PreviousNotAfter)
+			}
 			return slices.MaxFunc(others, time.Time.Compare)
 		}
 		hosts, further := namesAt(conf, user, chain)
-		renews := slices.ContainsFunc(slices.Concat(hosts, further), func(name string) bool { return !until(name).IsZero() })
+		isServed := func(name string) bool { return !until(name).IsZero() }
+		renews := !chain.PreviousNotAfter.IsZero() || slices.ContainsFunc(slices.Concat(hosts, further), isServed)
+		// The frontend goes on serving a valid chain of the same certificate, whatever its names are.
+		if !renews && beside >= 0 && !strings.HasPrefix(user, backendUser) {
+			renews, ends = true, append(ends, c.Chains[beside].NotAfter)
+		}
 		for _, host := range hosts {
 			ends = append(ends, until(host))
 		}
