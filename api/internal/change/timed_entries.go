@@ -19,13 +19,14 @@ func KeepShutOut(v *state.View, cmd state.SetList) (state.SetList, error) {
 		return cmd, nil
 	}
 	var refusal error
-	refused := refusedBy(v.Config, cmd.List)
+	outright, hinted := refusedBy(v.Config, cmd.List)
+	refused := cmp.Or(outright, hinted) // An allow list may also choose a limit.
 	without := func(networks []netip.Prefix, in bool) []netip.Prefix {
 		return slices.DeleteFunc(slices.Clone(networks), func(p netip.Prefix) bool {
 			earlier, found := v.ListEntry(cmd.List, p)
 			ends := found && earlier.Outlasts(cmd.Until) && !slices.Contains(cmd.Clear, p)
 			undoes := ends && changesAtItsEnd(v, cmd.List, earlier) && refused.shutsOut(earlier.In)
-			if undoes && (earlier.In != in || refused.members && refused.others) && refusal == nil {
+			if undoes && (earlier.In != in || outright.members && outright.others) && refusal == nil {
 				refusal = refuseTimedEntry(cmd.List, p, earlier)
 			}
 			return undoes
@@ -55,10 +56,8 @@ func (r refusedClients) shutsOut(in bool) bool {
 	return r.others || !r.members
 }
 
-// refusedBy reads the uses of a list. Logins, limits and other routes count only for a list that
-// refuses nobody outright, because an allow list may also choose a limit.
-func refusedBy(c *config.Config, list string) refusedClients {
-	var outright, hinted refusedClients
+// refusedBy reads the uses of a list. hinted is what its logins, limits and other routes suggest.
+func refusedBy(c *config.Config, list string) (outright, hinted refusedClients) {
 	note := func(when *config.Cond, refuses, hinders bool) {
 		r := &hinted
 		if refuses {
@@ -82,7 +81,7 @@ func refusedBy(c *config.Config, list string) refusedClients {
 			note(r.When, r.Refused != nil, r.Auth != "" || r.Limits != nil)
 		}
 	}
-	return cmp.Or(outright, hinted)
+	return outright, hinted
 }
 
 func refuseTimedEntry(list string, p netip.Prefix, earlier state.ListEntry) error {

@@ -158,6 +158,34 @@ func TestAShorterEntryCountsUnlessItsListOnlyShutsOut(t *testing.T) {
 	}
 }
 
+func TestAListThatOnlyChoosesLimitsTakesEveryBatch(t *testing.T) {
+	r := newGuarded(t)
+	r.apply("edge.hcl", guarded+`list "slow" { cidrs = ["203.0.113.7"] }
+limit "hard" { rate = "1/s" }
+site "http://new.test" {
+  servers = "192.0.2.4:80"
+  rule "slow" {
+    when  = in_list(client, "slow")
+    limit = "hard"
+  }
+  rule "others" {
+    when  = !in_list(client, "slow")
+    limit = "requests"
+  }
+}
+`)
+	for _, req := range []document.ListRequest{
+		{Add: []string{"203.0.113.8"}, ExpiresSeconds: 7200},
+		{Add: []string{"203.0.113.8", "203.0.113.9"}, ExpiresSeconds: 60},
+	} {
+		_, err := r.api.SetList(t.Context(), "slow", req)
+		r.must(nil, err)
+	}
+	if got := r.view().Lists["slow"]; len(got) != 2 {
+		t.Errorf("got the entries %+v, want two", got)
+	}
+}
+
 func TestOfTwoBansTheLaterEndCounts(t *testing.T) {
 	r := newGuarded(t)
 	ban := func(seconds int64, networks ...string) {

@@ -44,7 +44,7 @@ func (b *Body) Open(s *Store, r Resource, length int64, c coding.Coding, now int
 	k := b.key.inCache()
 	if b.bodies != nil {
 		slot, _, count := s.timeouts.count(k.Hash, now)
-		if count == maxTimeouts {
+		if count == maxTimeouts && !s.sightings.note(k.Hash, now) {
 			return
 		}
 		if count > 0 {

@@ -277,7 +277,7 @@ func TestLoopsShareAStore(t *testing.T) {
 	loops.Wait()
 }
 
-func TestABodyThatAlwaysArrivesSlowlyIsNotHeldBackForLong(t *testing.T) {
+func TestABodyThatAlwaysArrivesSlowlyIsSeldomHeldBack(t *testing.T) {
 	s, plain := newStore(t), words()
 	store(s, 1, plain)
 	timeOut := func(times int) {
@@ -294,11 +294,10 @@ func TestABodyThatAlwaysArrivesSlowlyIsNotHeldBackForLong(t *testing.T) {
 	timeOut(maxTimeouts - 1)
 	serve(s, 1, plain, 0)
 	timeOut(maxTimeouts)
-	if got := serve(s, 1, plain, 0); got != Unrelated {
-		t.Errorf("got the state %d after %d timeouts in a row, want Unrelated", got, maxTimeouts)
-	}
-	if got := serve(s, 1, plain, sightingPeriod); got == Unrelated {
-		t.Error("the body takes no part in the next period either")
+	for i := range 2 * storeAt { // One of them tries again, and finds the server fast.
+		if got := serve(s, 1, plain, 0); (got == Unrelated) != (i < storeAt-1) {
+			t.Errorf("response %d after %d timeouts in a row has the state %d", i, maxTimeouts, got)
+		}
 	}
 }
 

@@ -37,8 +37,8 @@ func (s *sightings) slotOf(hash uint64, now int64) (slot *atomic.Uint32, mark ui
 	return &s[(hash>>32)%sightingSlots], uint32(hash) / storeAt * storeAt
 }
 
-// maxTimeouts is how many comparisons in a row may be given up before a key takes no part for the
-// rest of the period. A body that always arrives slowly would otherwise always be held back in vain.
+// maxTimeouts is how many comparisons in a row may be given up before only every eighth response
+// is compared. A body that always arrives slowly would otherwise always be held back in vain.
 const maxTimeouts = storeAt - 1
 
 // timeouts counts those, in slots of the same form.
