@@ -175,6 +175,7 @@ func (s *scene) busy(down, why string) {
 					if r.Servers[i].Up {
 						b.Usable++
 					}
+					b.Healthy = new(b.Usable)
 				}
 			}
 		})
