@@ -27,7 +27,7 @@ type realRow struct {
 	prepare   func(*realRow) error // It completes a row that takes long to make, and may be nil.
 
 	newRequest func() ([]byte, error) // If it is set, no proxy gets a request twice.
-	warm       int                    // So many requests precede the rounds.
+	warm       int                    // Each of four turns before the rounds has so many requests.
 }
 
 // snippets go into the files of peers/real.
